@@ -1,7 +1,7 @@
 /** The confirmation dialog. It says what an action will do, and stays open to show the outcome. */
 import { byId, h, render, withCode } from "./dom.js";
 import { errorText } from "./format.js";
-import { operator } from "./session.js";
+import { operator, OutcomeUnknown } from "./session.js";
 
 /**
  * @typedef {object} Confirmation
@@ -44,10 +44,11 @@ export function confirmAction({ title, verb, fields = [], explain, act }) {
     confirmButton.disabled = true;
     render("dialog-close", "Close");
     showResult("warn", "Working…");
-    const [tone, text] = await act().then((outcome) => ["good", outcome], (error) => ["bad", errorText(error)]);
+    const [tone, text] = await act().then((outcome) => ["good", outcome], (error) => [error instanceof OutcomeUnknown ? "warn" : "bad", errorText(error)]);
     if (own === turn) {
       showResult(tone, text);
-      confirmButton.disabled = tone === "good";
+      // Actions have no idempotency key, so only one that has certainly failed can be repeated.
+      confirmButton.disabled = tone !== "bad";
       if (!text) {
         dialog.close();
       }

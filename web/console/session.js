@@ -20,16 +20,27 @@ export const operator = { name: "", isReadOnly: true };
 let token = "";
 let disconnect = () => {};
 
+/** An action failed, but may have been applied. */
+export class OutcomeUnknown extends Error {
+  /** @param {string} reason */
+  constructor(reason) {
+    super(`the outcome is unknown: close this dialog, and check the state before you repeat the action (${reason})`);
+  }
+}
+
 /** @param {"GET" | "POST"} method @param {string} path below `/admin/v1` @param {object | string} [body] a string is JSON already */
 export async function request(method, path, body) {
   const headers = { authorization: `Bearer ${token}`, "x-console": "1", "x-user-id": OPERATOR, "x-roles": "manager", "content-type": "application/json" };
   const signal = AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : ORDER_WAIT_MS);
   const response = await fetch(`/admin/v1${path}`, { method, headers, signal, body: typeof body === "string" ? body : body && JSON.stringify(body) }).catch(() => {
-    throw new Error(method === "GET" ? "the node does not answer" : "the node gave no answer, so the outcome is unknown");
+    throw method === "GET" ? new Error("the node does not answer") : new OutcomeUnknown("the node gave no answer");
   });
   if (!response.ok) {
     const problem = await response.json().catch(() => ({}));
-    throw new Error(problem.detail ?? `the request failed with status ${response.status}`, { cause: response.status });
+    const reason = problem.detail ?? `the request failed with status ${response.status}`;
+    // An error without a code is a proxy's, which does not know whether the node got the request.
+    const isUnknown = problem.code ? problem.data?.outcome === "unknown" : response.status >= 500;
+    throw method === "POST" && isUnknown ? new OutcomeUnknown(reason) : new Error(reason, { cause: response.status });
   }
   return response;
 }
@@ -37,8 +48,10 @@ export async function request(method, path, body) {
 /** @param {string} path @returns {Promise<any>} */
 export const get = async (path) => (await request("GET", path)).json();
 
-/** @param {string} path @param {object} [body] @returns {Promise<any>} */
-export const post = async (path, body) => (await request("POST", path, body)).json();
+/** @param {string} path @param {object | string} [body] @returns {Promise<any>} */
+export const post = async (path, body) => (await request("POST", path, body)).json().catch(() => {
+  throw new OutcomeUnknown("the answer was cut off");
+});
 
 export async function identify() {
   const asked = token;

@@ -3,7 +3,7 @@
 import { confirmAction } from "./dialog.js";
 import { badge, button, byId, card, fieldById, h, hint, render, table } from "./dom.js";
 import { bytes, count, counted, duration, moment } from "./format.js";
-import { get, operator, request } from "./session.js";
+import { get, operator, OutcomeUnknown, post, request } from "./session.js";
 import { Source } from "./source.js";
 import { Pages, jsonField, preview, redraw } from "./unitdata.js";
 
@@ -58,8 +58,11 @@ async function apply(pages, operation, json) {
     JSON.parse(json);
     text = `${text.slice(0, -1)},"value":${json}}`;
   }
-  const { results: [{ error }] } = await (await request("POST", pages.path, `{"operations":[${text}]}`)).json();
+  const { results: [{ error }] } = await post(pages.path, `{"operations":[${text}]}`);
   await Promise.all([pages.source.refresh(), listing.refresh()]);
+  if (error?.detail?.outcome === "unknown") {
+    throw new OutcomeUnknown(error.message);
+  }
   if (error) {
     throw new Error(error.code === "version_conflict" ? "another write or delete of this key came first, so nothing was changed. Open the entry from the list" : error.message);
   }

@@ -4,6 +4,7 @@
 import { becomeStranger, description, hasAccount, hasLogin, identity, renewingFetch, startAccount } from "./identity.js";
 import { language } from "./language.js";
 import { withLoginSteps } from "./loginsteps.js";
+import { PageClient } from "./partial.js";
 import { bearer, Spacegrid, SpacegridError } from "./spacegrid.js";
 import { device, forgetTexts, store, stored } from "./storage.js";
 
@@ -27,11 +28,11 @@ export const deviceLabel = () => [BROWSERS, SYSTEMS].flatMap((all) => all.find((
  * @returns {Promise<any>}
  */
 async function ask(asker, path, body) {
-  const client = new Spacegrid({ identity: asker, fetch: renewingFetch });
+  const client = new PageClient({ identity: asker, fetch: renewingFetch });
   try {
     return await client.post(path, { ...body, language, device: stored(device, DEVICE_AS) ?? undefined });
   } catch (error) {
-    if (asker && hasLogin() && error instanceof SpacegridError && error.code === "unauthenticated") {
+    if (asker && hasLogin() && error instanceof SpacegridError && (error.cause ?? error).code === "unauthenticated") {
       return await ask(undefined, path, body);
     }
     throw error;

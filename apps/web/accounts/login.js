@@ -11,10 +11,11 @@ import { comeBackTo, description, goBack, isOwnToken, start, takeWish } from "./
 import { t } from "./language.js";
 import { LoginFailed, OpenId } from "./openid.js";
 import { at, codeOf, say, show, startPage } from "./page.js";
+import { PageClient } from "./partial.js";
 import { bearer, Spacegrid } from "./spacegrid.js";
 
 const message = at("login-message");
-const nobody = new Spacegrid();
+const nobody = new PageClient();
 
 /** Sends the visitor back with a login, once the gateway has taken its token. @param {Tokens} tokens */
 async function enter(tokens) {

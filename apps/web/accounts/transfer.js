@@ -6,14 +6,13 @@
  * @property {Spacegrid} client authenticated as the owner
  * @property {string} name the display name
  * @property {{ticket: {event_id: string, ticket_id: string}} | {money: Money}} gift
- * @property {(user: string, note: string, key: string) => Promise<unknown>} send transfers to a user ID immediately
+ * @property {(user: string, note: string) => Promise<unknown>} send transfers to a user ID immediately
  * @property {(text: string) => void} onDone
  */
 import { attempt, filled, isMail, Mistake, onSubmit } from "./forms.js";
 import { language, t } from "./language.js";
 import { announce, grid, make } from "./page.js";
 import { isNumber } from "./paying.js";
-import { newKey } from "./spacegrid.js";
 import { when } from "./times.js";
 
 const NOTE_CHARS_MAX = 100;
@@ -100,14 +99,8 @@ async function confirm(thing, to) {
       make("button", { id: "transfer-confirm", class: isRisky ? "" : "primary" }, isRisky ? t("Transfer anyway") : t("Transfer")),
     ),
   );
-  let key = newKey();
   onSubmit(form, message, async () => {
-    const deed = isOffer ? thing.client.post("/v1/gifts/offer", { ...thing.gift, mail: to, language }, { key }) : thing.send(to, note.value.trim(), key);
-    await deed.catch((error) => {
-      // If the outcome is unknown, keep the idempotency key, so that a retry cannot transfer twice.
-      key = error.isRetryable ? key : newKey();
-      throw error;
-    });
+    await (isOffer ? thing.client.post("/v1/gifts/offer", { ...thing.gift, mail: to, language }) : thing.send(to, note.value.trim()));
     dialog.close();
     thing.onDone(isOffer ? t("Sent to {who}: {what}.", { who: to, what: thing.name }) : t("Transferred: {what}.", { what: thing.name }));
   });

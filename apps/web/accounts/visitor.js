@@ -40,7 +40,7 @@ async function openVisitor() {
 }
 
 function startButtons() {
-  const everywhere = () => void logOut().catch(() => say(at("account-message"), "error", t("You could not be logged out. Please try again.")));
+  const everywhere = () => void logOut().catch(() => say(at("account-message"), "error", t("We could not confirm that you are logged out. Please try again.")));
   at("visitor").addEventListener("click", openVisitor);
   at("visitor-form").addEventListener("submit", () => rename(at("visitor-name").value));
   at("log-out-everywhere").addEventListener("click", everywhere);

@@ -11,7 +11,7 @@ import { askAddress } from "./about.js";
 import { offerInvoice } from "./auctioninvoice.js";
 import { announce, answerOf, at, Countdown, duration, failureText, grid, idInAddress, make, onOld, say, setTitle, show, spokenDuration, startPage } from "./page.js";
 import { goToLogin, hasLogin, isKnown, offersAccounts } from "./identity.js";
-import { BidTooLow, newKey, SpacegridError } from "./spacegrid.js";
+import { BidTooLow } from "./spacegrid.js";
 import { digitsOf, estimateText, inField, minorOf, quickBids, show as money, typed, withoutSign } from "./money.js";
 import { clockTime, exactly, moment, when } from "./times.js";
 import { isWatched, watchLot } from "./watchlist.js";
@@ -21,6 +21,8 @@ const HISTORY_SHOWN_MAX = 50;
 const FLASH_MS = 1_200;
 /** So long before a lot's beginning and end every second counts. */
 const URGENT_MS = 120_000;
+/** A gateway reports a stale feed within this time. */
+const STALE_NOTICE_MS = 5_000;
 /** Nobody has read an amount that has been there for less. */
 const READING_MS = 400;
 /** From so many times the least amount on, a bid is asked about: a zero or a comma may have slipped in. */
@@ -36,11 +38,6 @@ let isHistoryRead = false;
 let hasBid = false;
 /** Whether the visitor is told of the lot when they are not here. */
 let isWatching = false;
-/**
- * A bid whose outcome is in doubt: bidding the same again repeats it under the same key.
- * @type {{amount: string, key: string} | null}
- */
-let doubtful = null;
 
 /** The amount that the page itself last wrote into the field, what was there before, and when. */
 let offer = { amount: "", before: "", at: 0 };
@@ -442,13 +439,10 @@ async function placeBid(submit) {
 async function bid(amount) {
   const message = at("bid-message");
   at("place").disabled = true;
-  const key = doubtful?.amount === amount ? doubtful.key : newKey();
-  doubtful = { amount, key };
   // Sent ahead of the bid and not waited for: in a lot's last second nothing may hold a bid up.
   watch(true).catch(() => {});
   try {
-    const reply = await grid.placeBid(auctionId, amount, { key });
-    doubtful = null;
+    const reply = await grid.placeBid(auctionId, amount);
     const placed = { money: money(reply.amount) };
     say(message, "good", reply.rank === 1 ? t("Your bid of {money} is in.", placed) : t("Your bid of {money} is in, but another bidder is ahead.", placed));
     // What was typed has served: the field follows the least amount again.
@@ -456,7 +450,6 @@ async function bid(amount) {
     at("amount").value = "";
     offerMinimum();
   } catch (error) {
-    doubtful = error instanceof SpacegridError && error.isRetryable ? doubtful : null;
     const minimum = error instanceof BidTooLow && error.minimum;
     say(message, "error", minimum ? t("Too low: at least {money}.", { money: money({ amount: minimum, currency: auction.currency }) }) : failureText(error));
     if (at("amount").value === inField(offer.amount)) {
@@ -490,7 +483,7 @@ async function withdraw() {
 
 startPage();
 onOld((isOld) => {
-  oldSince = isOld ? grid.serverNow() - grid.silentMs : null;
+  oldSince = isOld ? grid.serverNow() - Math.max(grid.silentMs, STALE_NOTICE_MS) : null;
   if (auction) {
     showStanding();
   }

@@ -3,7 +3,6 @@
 import { t } from "./language.js";
 import { digitsOf, minorOf, show as money, toText } from "./money.js";
 import { grid } from "./page.js";
-import { newKey, SpacegridError } from "./spacegrid.js";
 
 /** A bid of this many times the minimum and the estimate may have a misplaced zero or comma. */
 const FAR_ABOVE_TIMES = 5n;
@@ -30,21 +29,10 @@ export function typoWarning(bid, least, about) {
   return minor(bid) >= usual * FAR_ABOVE_TIMES ? t("{money} is far above the minimum bid and the estimate. Please check the amount.", { money: money(bid) }) : "";
 }
 
-/** A bid whose outcome is unknown. The same bid is retried with the same idempotency key. @type {{sent: string, key: string} | null} */
-let unanswered = null;
-
 /** @param {string} saleId @param {number} lot @param {Money} bid @param {boolean} isMaximum */
 export async function placeBid(saleId, lot, bid, isMaximum) {
   const request = { sale_id: saleId, lot, ...(isMaximum ? { maximum: bid } : { amount: bid }) };
-  const sent = JSON.stringify(request);
-  const key = unanswered?.sent === sent ? unanswered.key : newKey();
-  unanswered = { sent, key };
-  const taken = await grid.call("bid_on_lot", request, { key }).catch((error) => {
-    unanswered = error instanceof SpacegridError && error.isRetryable ? unanswered : null;
-    throw error;
-  });
-  unanswered = null;
-  return taken;
+  return grid.call("bid_on_lot", request);
 }
 
 /** @param {LotBidTaken} taken @param {Money} bid @param {boolean} isMaximum */

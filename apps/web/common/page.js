@@ -11,7 +11,7 @@ import { startVisitor } from "./visitor.js";
 export { grid, watchOwn } from "./client.js";
 export { announce, answerOf, at, make, say, sayForNow, show } from "./elements.js";
 export { countAnswers, houseName, setTitle } from "./frame.js";
-export { codeOf, failureText, Said } from "./refusals.js";
+export { codeOf, failureText, isOutcomeUnknown, Said } from "./refusals.js";
 
 /** A banner about the connection is worth reading only when the cut is not over at once. */
 const BANNER_AFTER_MS = 400;
@@ -95,11 +95,16 @@ export function onOld(listener) {
 
 /** @param {boolean} isNowOld */
 function tellOld(isNowOld) {
+  const cause = grid.status === "open" ? t("Live updates are interrupted. This page may be out of date.") : t("Connection lost. Reconnecting… This page may be out of date.");
+  const text = isNowOld ? cause : "";
+  // Screen readers would repeat the text each time that it is set.
+  if (at("connection").textContent !== text) {
+    at("connection").textContent = text;
+  }
   if (isOld === isNowOld) {
     return;
   }
   isOld = isNowOld;
-  at("connection").textContent = isOld ? t("Connection lost. Reconnecting… This page may be out of date.") : "";
   show(at("connection"), isOld);
   at("main").classList.toggle("old", isOld);
   oldListeners.forEach((listener) => listener(isOld));
@@ -111,18 +116,25 @@ function tellOld(isNowOld) {
 function startBanner() {
   let timer = 0;
   let wasLive = false;
+  let isInterrupted = false;
   const look = () => {
     if (grid.isLive) {
       wasLive = true;
       clearTimeout(timer);
       timer = 0;
       tellOld(false);
-    } else if (wasLive || grid.status === "waiting") {
+    } else if (isOld) {
+      tellOld(true);
+    } else if (wasLive || isInterrupted || grid.status === "waiting") {
       timer ||= setTimeout(() => tellOld(true), BANNER_AFTER_MS);
     }
   };
   grid.on("live", look);
   grid.on("status", look);
+  grid.on("subscriptions", ({ interrupted }) => {
+    isInterrupted = interrupted > 0;
+    look();
+  });
   listEvents.addEventListener("change", () => show(at("incomplete"), hasIncompleteList()));
   at("incomplete-retry").addEventListener("click", () => location.reload());
 }

@@ -1,5 +1,6 @@
-/** The pages' client. It reads lists with `partial`, so that a lost partition hides only its own entries. */
+/** The pages' client. It reads lists with `partial`, so that a lost partition hides only its own entries, and runs a repeated command once. */
 /** @import { RequestOptions } from "./spacegrid.js" */
+import { sendOnce } from "./repeats.js";
 import { BadRequest, Spacegrid } from "./spacegrid.js";
 
 /** The lists that span all partitions. */
@@ -31,5 +32,40 @@ export class PageClient extends Spacegrid {
       listEvents.dispatchEvent(new Event("change"));
     }
     return list;
+  }
+
+  /** @override @type {Spacegrid["call"]} */
+  call(name, data, options) {
+    return sendOnce(name, data, options, (keyed) => super.call(name, data, keyed));
+  }
+
+  /** @override @type {Spacegrid["post"]} */
+  post(path, body, options) {
+    return sendOnce(path, body, options, (keyed) => super.post(path, body, keyed));
+  }
+
+  /** @override @type {Spacegrid["placeBid"]} */
+  placeBid(auctionId, amount, options) {
+    return sendOnce("place_bid", [auctionId, amount], options, (keyed) => super.placeBid(auctionId, amount, keyed));
+  }
+
+  /** @override @type {Spacegrid["withdrawBid"]} */
+  withdrawBid(auctionId, bidId, options) {
+    return sendOnce("withdraw_bid", bidId, options, (keyed) => super.withdrawBid(auctionId, bidId, keyed));
+  }
+
+  /** @override @type {Spacegrid["holdSeats"]} */
+  holdSeats(eventId, choice, options) {
+    return sendOnce("hold_seats", { eventId, ...choice, pass: undefined }, options, (keyed) => super.holdSeats(eventId, choice, keyed));
+  }
+
+  /** @override @type {Spacegrid["confirmHold"]} */
+  confirmHold(eventId, holdId, reference, options) {
+    return sendOnce("confirm_hold", [holdId, reference], options, (keyed) => super.confirmHold(eventId, holdId, reference, keyed));
+  }
+
+  /** @override @type {Spacegrid["releaseHold"]} */
+  releaseHold(eventId, holdId, options) {
+    return sendOnce("release_hold", holdId, options, (keyed) => super.releaseHold(eventId, holdId, keyed));
   }
 }

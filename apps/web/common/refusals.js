@@ -204,6 +204,19 @@ const WEAK_PASSWORDS = {
 /** The code of an API error; empty for any other error. @param {unknown} error */
 export const codeOf = (error) => (error instanceof SpacegridError ? error.code : "");
 
+/** Whether the failed command may have been applied. @param {unknown} error */
+export const isOutcomeUnknown = (error) => error instanceof SpacegridError && error.isOutcomeUnknown;
+
+/** @param {SpacegridError} error */
+function unknownOutcomeText({ cause }) {
+  if (!cause || cause.isRetryable) {
+    return t("We do not know yet whether this went through. Please try again without reloading: it will not be processed twice.");
+  }
+  // Other errors' messages would suggest that nothing was done.
+  const advice = cause.code === "unauthenticated" ? ` ${BY_CODE.unauthenticated}` : "";
+  return t("This may already have gone through. Please check before you try again.") + advice;
+}
+
 /** A more specific message than the error code's, if the error's details allow one. @param {SpacegridError} error */
 function particularly({ code, message, detail }) {
   const { wait_s: waitS, why, reason, ask, room, total, left, days, off_sale_at: end } = /** @type {Particulars} */ (detail ?? {});
@@ -240,7 +253,7 @@ function particularly({ code, message, detail }) {
 /** The user-facing message for any error. @param {unknown} error */
 export function failureText(error) {
   if (error instanceof SpacegridError) {
-    return particularly(error) ?? BY_CODE[error.code] ?? NOT_NOW;
+    return error.isOutcomeUnknown ? unknownOutcomeText(error) : particularly(error) ?? BY_CODE[error.code] ?? NOT_NOW;
   }
   if (error instanceof Error && "isSaid" in error) {
     return error.message;

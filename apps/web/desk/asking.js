@@ -8,7 +8,6 @@ import { aboutText, KINDS, nameOf } from "./about.js";
 import { bytesOf, lengthText } from "./chat.js";
 import { show as money } from "./money.js";
 import { eventSeatName, learnRows } from "./paying.js";
-import { newKey } from "./spacegrid.js";
 import { dayHere } from "./times.js";
 
 /** Only this many of the newest topics of each kind are offered. */
@@ -42,8 +41,6 @@ export class Asking {
     this.abouts = new Map();
     /** The topic given in the URL. @type {About | null} */
     this.wanted = null;
-    /** The body and idempotency key of the last submission. */
-    this.tried = { text: "", key: "" };
     at("question").addEventListener("input", () => this._typed());
     at("asking").addEventListener("submit", (submit) => {
       submit.preventDefault();
@@ -130,16 +127,10 @@ export class Asking {
     }
     const about = this.abouts.get(at("about-what").value);
     const request = { subject: subjectOf(text), text, ...(about ? { about } : {}) };
-    const tried = JSON.stringify(request);
-    if (this.tried.text !== tried) {
-      // Only a changed question gets a new idempotency key. An unchanged one may be a retry after a lost response.
-      this.tried = { text: tried, key: newKey() };
-    }
     at("file").disabled = true;
     say(at("asked"), "info", "");
     try {
-      const filed = await grid.call("file_request", request, { key: this.tried.key });
-      this.tried.text = "";
+      const filed = await grid.call("file_request", request);
       this.wanted = null;
       at("question").value = "";
       at("about-what").value = "";

@@ -159,7 +159,7 @@ export class Chat {
       "li",
       { class: `said own ${isNote ? "note" : this.side}` },
       make("div", { class: "bubble unsent" }, written(text), make("span", { class: "state" }, grid.isLive ? t("Sending…") : t("Will be sent when you are back online"))),
-      problem ? make("span", { class: "by problem" }, `${t("Not sent.")} ${problem}`) : null,
+      problem ? make("span", { class: "by problem" }, problem) : null,
       problem ? make("button", { type: "button", class: "quiet", click: edit }, t("Edit message")) : null,
     );
   }

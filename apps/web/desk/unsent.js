@@ -3,12 +3,12 @@
  * idempotency key, so that a dropped connection neither loses nor duplicates it.
  */
 /** @import { Of, Thread } from "./thread.js" */
-import { failureText, grid } from "./page.js";
+import { t } from "./language.js";
+import { failureText, grid, isOutcomeUnknown } from "./page.js";
+import { KEY_MS } from "./repeats.js";
 import { newKey, SpacegridError } from "./spacegrid.js";
 import { store, stored } from "./storage.js";
 
-/** The server remembers an idempotency key for ten minutes; this leaves a margin. */
-const KEY_MS = 9 * 60_000;
 /** Longer drafts are not stored and last only as long as the page: they would not fit in a message anyway. */
 const DRAFT_CHARS_MAX = 10_000;
 /** When a limit is reached, the oldest entries are dropped. */
@@ -123,8 +123,8 @@ export class Outbox {
         typed.number = stands.last;
         break;
       } catch (error) {
-        if (!(error instanceof SpacegridError && error.isRetryable)) {
-          typed.problem = failureText(error);
+        if (!(error instanceof SpacegridError && (error.cause ?? error).isRetryable)) {
+          typed.problem = isOutcomeUnknown(error) ? failureText(error) : `${t("Not sent.")} ${failureText(error)}`;
           this.onChange(of);
           return;
         }

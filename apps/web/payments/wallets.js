@@ -1,7 +1,7 @@
 /** The wallet page: balances, transactions, top-ups, transfers, currency exchange and withdrawals. */
 /** @import { Entry, Movement, Payment, PaymentChanged, Posted, Quoted, Rates, Wallets } from "./calls.js" */
 /** @import { Login, Money, Spacegrid } from "./spacegrid.js" */
-import { at, announce, answerOf, failureText, grid, make, say, sayForNow, show, startPage, watchOwn } from "./page.js";
+import { at, announce, answerOf, failureText, grid, isOutcomeUnknown, make, say, sayForNow, show, startPage, watchOwn } from "./page.js";
 import { askAddress } from "./about.js";
 import { catalogueAddress, invoiceAddress, sellingAddress } from "./addresses.js";
 import { digitsOf, show as money, typed, usualDigits, withoutSign } from "./money.js";
@@ -20,6 +20,9 @@ import { transfer } from "./transfer.js";
 const CURRENCIES = ["EUR", "USD", "GBP", "JPY"];
 /** The most transactions shown. */
 const SHOWN_MAX = 20;
+
+/** An exchange whose outcome is unknown. It is repeated with its quote, because a new quote would exchange twice. @type {{request: string, quote: Quoted} | null} */
+let unresolvedExchange = null;
 
 /** @typedef {"top_up" | "send" | "exchange" | "withdraw"} Operation */
 /** @type {Record<Operation, {button: "do-top-up" | "do-send" | "do-exchange" | "do-withdraw", verb: string}>} */
@@ -310,7 +313,7 @@ function transferMoney(wanted) {
     client: grid,
     name: money(wanted),
     gift: { money: wanted },
-    send: (to, note, key) => grid.call("transfer", { to, money: wanted, ...(note ? { note } : {}) }, { key }),
+    send: (to, note) => grid.call("transfer", { to, money: wanted, ...(note ? { note } : {}) }),
     onDone: (text) => {
       at("sum").value = "";
       say(at("said"), "good", text);
@@ -363,11 +366,18 @@ async function carryOut(wanted) {
     transferMoney(wanted);
     return;
   } else {
-    const quote = await grid.call("quote", { sell: wanted, buy: at("buy").value });
-    if (!(await confirmed(quote))) {
+    const terms = { sell: wanted, buy: at("buy").value };
+    const request = JSON.stringify(terms);
+    const earlier = unresolvedExchange?.request === request ? unresolvedExchange.quote : null;
+    const quote = earlier ?? await grid.call("quote", terms);
+    if (!earlier && !(await confirmed(quote))) {
       return;
     }
-    await grid.call("exchange", { quote_id: quote.quote_id });
+    unresolvedExchange = null;
+    await grid.call("exchange", { quote_id: quote.quote_id }).catch((error) => {
+      unresolvedExchange = isOutcomeUnknown(error) ? { request, quote } : null;
+      throw error;
+    });
     say(at("said"), "good", t("{money} was added to your wallet", { money: money(quote.buy) }));
   }
   at("sum").value = "";

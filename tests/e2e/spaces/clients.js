@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import process from "node:process";
 import { WebSocket } from "ws";
+import "./client_faults.js";
 import { Spacegrid, trusted } from "./spacegrid.js";
 import { Space } from "./spaces.js";
 

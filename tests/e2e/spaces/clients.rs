@@ -175,7 +175,7 @@ async fn javascript(grid: &Grid, folder: &Path) {
         return;
     }
     std::os::unix::fs::symlink(tools, folder.join("node_modules")).expect("linked");
-    for name in ["spacegrid.js", "spaces.js"] {
+    for name in ["spacegrid.js", "spaces.js", "partial.js", "repeats.js"] {
         let address = format!("{}/web/{name}", grid.gateway(0));
         let response = http_client::plain().get(address).send().await;
         let module = response.expect("served").text().await.expect("a body");
@@ -183,6 +183,11 @@ async fn javascript(grid: &Grid, folder: &Path) {
     }
     std::fs::write(folder.join("package.json"), r#"{"type":"module"}"#).expect("written");
     std::fs::write(folder.join("main.js"), include_str!("clients.js")).expect("written");
+    std::fs::write(
+        folder.join("client_faults.js"),
+        include_str!("client_faults.js"),
+    )
+    .expect("written");
     grid.run(&["space", "create", "tasks", "--index", "rank"])
         .done();
     let (_reserved, closed) = closed_port();

@@ -9,7 +9,7 @@ import { isNothing } from "./costs.js";
 import { t } from "./language.js";
 import { write } from "./livetext.js";
 import { show as money } from "./money.js";
-import { at, codeOf, failureText, grid, say } from "./page.js";
+import { at, failureText, grid, isOutcomeUnknown, say } from "./page.js";
 import { rereading } from "./rereading.js";
 import { writeAmount } from "./ringboard.js";
 
@@ -144,7 +144,7 @@ export class BidButton {
       sale.take(now);
       return outcome === "accepted" && !isLeading ? t("Outbid at once by an earlier maximum bid.") : OUTCOMES[outcome];
     } catch (error) {
-      return codeOf(error) === "deadline_exceeded" ? t("No answer came. If your bid has arrived, it will show here.") : failureText(error);
+      return isOutcomeUnknown(error) ? t("No answer came. If your bid has arrived, it will show here.") : failureText(error);
     }
   }
 }

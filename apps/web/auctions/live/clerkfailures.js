@@ -47,6 +47,6 @@ export function clerkFailureText(error) {
   if (error.code === "over_limit" && room) {
     return t("This paddle's limit leaves {money} for the lot. Raise the limit, or undo the bid.", { money: money(room) });
   }
-  const known = error.code === "bad_request" ? BY_RULE.find(([rule]) => rule.test(error.message))?.[1] : BY_CODE[error.code];
+  const known = error.code === "bad_request" ? BY_RULE.find(([rule]) => rule.test(error.message))?.[1] : BY_CODE[error.isOutcomeUnknown ? "deadline_exceeded" : error.code];
   return known ?? failureText(error);
 }

@@ -24,7 +24,7 @@ import { t } from "./language.js";
 import { write } from "./livetext.js";
 import { beginsLabel, lotsLabelled } from "./lotlabels.js";
 import { show as money } from "./money.js";
-import { at, codeOf, grid, make, Said, say, show } from "./page.js";
+import { at, codeOf, grid, isOutcomeUnknown, make, Said, say, show } from "./page.js";
 import { stepText } from "./ringwords.js";
 import { isOnlineLead } from "./staffboard.js";
 
@@ -228,7 +228,7 @@ export class ClerkKeys {
     this.rows.set(entry, row);
     list.children[ENTRIES_LISTED_MAX]?.remove();
     row.dataset.state = state;
-    row.textContent = `${asTyped(entry)} ${MARKS[state]}`;
+    row.textContent = `${asTyped(entry)} ${isOutcomeUnknown(entry.error) ? "?" : MARKS[state]}`;
     if (state === "rejected") {
       row.title = this.rejectionText(entry);
       say(at("clerk-said"), "error", `${asTyped(entry)}: ${row.title}`);

@@ -69,8 +69,8 @@ export class Ring {
       },
       onChange: () => this.listener.onChange(),
     });
-    this.sale.watch((error) => this.sayFailure(error));
-    grid.on("live", () => this.listener.onChange());
+    this.subscription = this.sale.watch((error) => this.sayFailure(error));
+    grid.on("subscriptions", () => this.listener.onChange());
   }
 
   /** The state of the lot that was opened last. It may be closed or skipped by now. */
@@ -89,7 +89,7 @@ export class Ring {
   }
 
   get isCurrent() {
-    return this.isRead && grid.isLive && this.sale.heardAfter !== null;
+    return this.isRead && Boolean(this.subscription?.isLive) && this.sale.heardAfter !== null;
   }
 
   /** A lot's catalogue entry. If it is not known yet, it is read, and `onChange` follows. @param {number} lot */

@@ -1,7 +1,7 @@
 /** Requests of the office. They use HTTP, which alone carries the manager role of mode `trusted`. */
 import { t } from "./language.js";
 import { grid, Said } from "./page.js";
-import { newKey, SpacegridError } from "./spacegrid.js";
+import { SpacegridError } from "./spacegrid.js";
 
 const BATCH_ITEMS_MAX = 100;
 /** The gateway accepts 256 KiB. */
@@ -30,21 +30,14 @@ const RULES = [
   [/^payouts\[|^is_refund:|^is_reversal:|^paddle: it has no won lot/, t("The balance has changed. Please close this dialog and check it.")],
 ];
 
-/** The idempotency keys of requests whose outcome is unknown, so that a second try cannot record a payment twice. @type {Map<string, string>} */
-const unanswered = new Map();
-
 /** @param {string} path @param {object} body @returns {Promise<any>} */
 export async function send(path, body) {
-  const request = JSON.stringify([path, body]);
-  const key = unanswered.get(request) ?? newKey();
-  unanswered.delete(request);
   try {
-    return await grid.post(path, body, { key });
+    return await grid.post(path, body);
   } catch (error) {
     if (!(error instanceof SpacegridError)) {
       throw error;
     }
-    error.isRetryable && unanswered.set(request, key);
     const text = error.code === "bad_request" ? RULES.find(([rule]) => rule.test(error.message))?.[1] : undefined;
     throw text ? new Said(text) : error;
   }

@@ -12,13 +12,13 @@
 import { freshOrder, printTickets, ticketName } from "./boxdeeds.js";
 import { placesName } from "./boxhall.js";
 import { showOrders } from "./boxorder.js";
-import { ask, eventId, isInDoubt, isToday, lookAgain, trying } from "./boxstand.js";
+import { ask, eventId, isToday, lookAgain, trying } from "./boxstand.js";
 import { clearWish, readWish, showChoices, startWish } from "./boxwish.js";
 import { Mistake } from "./forms.js";
 import { t } from "./language.js";
 import { digitsOf, isBelow, less, show as money, typed, withoutSign } from "./money.js";
 import { at, codeOf, failureText, grid, make, say, show } from "./page.js";
-import { newKey } from "./spacegrid.js";
+import { Doubt, newKey, SpacegridError } from "./spacegrid.js";
 import { device, store, stored, tab } from "./storage.js";
 
 const PATH = "/v1/shows/counter";
@@ -168,6 +168,10 @@ function doubt(sale) {
 
 /** @param {Sending} sale */
 async function send(sale) {
+  const attempts = new Doubt();
+  // The unanswered attempt may be from before a reload.
+  state === "doubt" && attempts.sent();
+  attempts.sent();
   remember(sale);
   at("counter-done").replaceChildren();
   say(at("counter-message"), "error", "");
@@ -180,7 +184,8 @@ async function send(sale) {
     showSold(order, sale.change);
     lookAgain();
   } catch (error) {
-    if (isInDoubt(error) || ["rate_limited", "overloaded", "unauthenticated"].includes(codeOf(error))) {
+    error instanceof SpacegridError && attempts.rejected(error);
+    if (attempts.isRaised) {
       return doubt(sale);
     }
     remember(null);

@@ -6,7 +6,6 @@
  */
 import { locale } from "./language.js";
 import { at, failureText, grid, idInAddress, make, sayForNow } from "./page.js";
-import { newKey, SpacegridError } from "./spacegrid.js";
 import { forField } from "./times.js";
 
 export const eventId = idInAddress();
@@ -23,27 +22,8 @@ export const ask = (path, more = {}) => grid.get(`${path}?${new URLSearchParams(
 /** @param {"sold" | "held" | "available"} what */
 export const seats = (what) => stand.event.sections.reduce((sum, section) => sum + section[what], 0);
 
-/** Whether the failed request may have taken effect anyway. @param {unknown} error */
-export const isInDoubt = (error) => !(error instanceof SpacegridError) || ["deadline_exceeded", "unavailable", "internal", "aborted"].includes(error.code);
-
-/** The last command and its idempotency key, kept while its outcome is unknown. */
-let doubted = { said: "", key: "" };
-
-/** Sends a command for the event. A retry after an unknown outcome reuses the idempotency key. @param {string} path @param {object} fields */
-export async function order(path, fields) {
-  const body = { event_id: eventId, ...fields };
-  const said = path + JSON.stringify(body);
-  const key = doubted.said === said ? doubted.key : newKey();
-  doubted = { said: "", key: "" };
-  try {
-    return await grid.post(path, body, { key });
-  } catch (error) {
-    if (isInDoubt(error)) {
-      doubted = { said, key };
-    }
-    throw error;
-  }
-}
+/** Sends a command for the event. @param {string} path @param {object} fields */
+export const order = (path, fields) => grid.post(path, { event_id: eventId, ...fields });
 
 /** Makes the page refresh all its data. */
 export const lookAgain = () => at("main").dispatchEvent(new Event("outdated"));

@@ -10,7 +10,7 @@
 /** @import { Admission, PriceGroup, SaleRules } from "./calls.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
 import { locale, t } from "./language.js";
-import { answerOf, at, codeOf, failureText, grid, idInAddress, make, setTitle, show, startPage } from "./page.js";
+import { answerOf, at, codeOf, failureText, grid, idInAddress, isOutcomeUnknown, make, setTitle, show, startPage } from "./page.js";
 import { actAs } from "./identity.js";
 import { eventSeatName, learnRows } from "./paying.js";
 import { clockTime, when } from "./times.js";
@@ -109,7 +109,7 @@ async function undo() {
     offerUndo(null);
     say("info", t("Check-in undone"), t("{seat}: the ticket is valid again", { seat: seatName(seat) }));
   } catch (error) {
-    say("info", t("Could not undo check-in"), failureText(error));
+    say("info", isOutcomeUnknown(error) ? t("Outcome unknown") : t("Could not undo check-in"), failureText(error));
   }
   showCounts();
   at("code").focus();

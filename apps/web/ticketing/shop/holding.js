@@ -9,7 +9,7 @@
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { answerOf, at, codeOf, grid } from "./page.js";
-import { newKey, SeatTaken, SpacegridError } from "./spacegrid.js";
+import { SeatTaken, SpacegridError } from "./spacegrid.js";
 
 /** How often one click is retried with other standing places when another buyer took them first. */
 const SWAPS_MAX = 3;
@@ -29,23 +29,16 @@ export class Holding {
     this.swap = swap;
     /** The waiting room pass. @type {string | undefined} */
     this.pass = undefined;
-    /** A request whose outcome is unknown. @type {{request: string, key: string} | null} */
-    this.doubtful = null;
   }
 
   /** Resolves to null if the visitor declined. @param {Wish} request @returns {Promise<Hold | null>} */
   async take(request, swaps = SWAPS_MAX) {
-    // Repeating a request after a lost response reuses its idempotency key.
-    const text = JSON.stringify(request);
-    const asked = this.doubtful?.request === text ? this.doubtful : { request: text, key: newKey() };
-    this.doubtful = null;
     try {
-      return await grid.holdSeats(this.eventId, { ...request, pass: this.pass }, { key: asked.key });
+      return await grid.holdSeats(this.eventId, { ...request, pass: this.pass });
     } catch (error) {
       if (!(error instanceof SpacegridError)) {
         throw error;
       }
-      this.doubtful = error.isRetryable ? asked : null;
       const { total, available = 0 } = /** @type {{total?: Money, available?: number}} */ (error.detail ?? {});
       if (codeOf(error) === "price_changed" && total && request.total) {
         const sums = { money: money(total), before: money(request.total) };

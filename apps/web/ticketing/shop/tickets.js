@@ -40,7 +40,7 @@ function passOn({ client, event_id, ticket_id, seat, terms }, { onDone }) {
     client,
     name: seatName(seat, terms?.kind),
     gift: { ticket: { event_id, ticket_id } },
-    send: (to, _note, key) => client.call("pass_on", { event_id, ticket_id, seat, to }, { key }),
+    send: (to) => client.call("pass_on", { event_id, ticket_id, seat, to }),
     onDone,
   });
 }
