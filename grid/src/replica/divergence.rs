@@ -89,6 +89,7 @@ fn compare_hashes(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
         },
     }
 }
+
 /// A diverged replica stops serving after this time, even if its disk has not stored the mark yet.
 const MARK_WAIT: Duration = Duration::from_millis(250);
 
