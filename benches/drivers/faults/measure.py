@@ -9,8 +9,9 @@ from contextlib import asynccontextmanager
 from functools import partial
 from math import inf
 from pathlib import Path
+from statistics import mean
 from tempfile import TemporaryDirectory
-from time import monotonic
+from time import monotonic, process_time
 
 from results import say
 
@@ -21,7 +22,7 @@ from .load import Load, under_load
 from .report import Result, cells_of, text_of, write_page
 from .rows import OBSERVER, ROWS, SMOKE_ROWS, Row, Trial
 from .service import FULL, SMOKE, Limits, Probe, Service, Window, judge
-from .waiting import Failed, becomes_true, in_background, wait_for
+from .waiting import POLL_S, Failed, becomes_true, in_background, wait_for
 
 
 async def await_answers(load: Load, window: Window, limits: Limits) -> None:
@@ -31,6 +32,18 @@ async def await_answers(load: Load, window: Window, limits: Limits) -> None:
     await becomes_true(lambda: all(write.answered < inf for write in writes if write.source in clients))
 
 
+async def pass_window(seconds: float) -> None:
+    """Reports this script's own delays, which add to every latency and to each hop through a relay."""
+    start, used_s, delays = monotonic(), process_time(), []
+    while (before := monotonic()) < start + seconds:
+        await asyncio.sleep(POLL_S)
+        delays.append(monotonic() - before - POLL_S)
+    say(
+        f"  the script used {100 * (process_time() - used_s) / seconds:.0f} % of a core, "
+        f"and ran {1000 * mean(delays):.0f} ms late on average, at most {1000 * max(delays):.0f} ms"
+    )
+
+
 async def observe(trial: Trial, probes: dict[int, Probe], is_outage: bool) -> Service:
     onset, limits = monotonic(), trial.limits
     say(f"  {clock(onset)} the fault has {'ended' if is_outage else 'begun'}")
@@ -38,12 +51,14 @@ async def observe(trial: Trial, probes: dict[int, Probe], is_outage: bool) -> Se
     for _ in range(limits.windows_max):
         start = monotonic()
         say(f"  {clock(start)} measuring for {limits.window_s:g} s")
-        await asyncio.sleep(limits.window_s)
+        await pass_window(limits.window_s)
         window = Window(start if is_outage or limits.windows_max > 1 else onset, start, monotonic())
         await await_answers(trial.load, window, limits)
         service = judge(trial.load, probes, trial.paused, window, limits)
         if not service.problems:
             break
+        if limits.windows_max > 1:
+            say(f"  this window does not pass: {service.problems[0]}")
     return service
 
 
