@@ -59,8 +59,8 @@ pub use cluster::elastic;
 pub use cluster::operators::list::{OperatorChange, OperatorRecord, Operators};
 pub use cluster::{
     ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOperation, KeyVerdict, META, MemberAction,
-    MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Rejection,
-    Revocation, Revocations, SpoolError, StoreSpoolFile, ZoneRisk,
+    MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState,
+    PeerReadiness, Rejection, Revocation, Revocations, SpoolError, StoreSpoolFile, ZoneRisk,
 };
 #[expect(deprecated, reason = "released paths")]
 pub use deprecated::{DiskTrouble, KeyOrder, LeaderOrder, OpenErrands, Refusal};

@@ -131,12 +131,17 @@ impl Gateways {
         }
     }
 
-    /// The live gateways, sorted by URL.
-    pub(crate) fn live(&self) -> Vec<GatewayEntry> {
+    /// The live gateways, including all that share a URL behind a load balancer.
+    pub(super) fn with_shared_urls(&self) -> Vec<GatewayEntry> {
         let now = monotonic_now();
         let last_seen = self.last_seen.lock();
         let live = last_seen.values().filter(|(_, at)| is_live(*at, now));
-        let mut live: Vec<GatewayEntry> = live.map(|(entry, _)| entry.clone()).collect();
+        live.map(|(entry, _)| entry.clone()).collect()
+    }
+
+    /// The live gateways, sorted by URL.
+    pub(crate) fn live(&self) -> Vec<GatewayEntry> {
+        let mut live = self.with_shared_urls();
         live.sort_by(|one, other| (&one.url, one.id).cmp(&(&other.url, other.id)));
         // A gateway that was killed and restarted at the same URL has two entries. List it once.
         live.dedup_by(|one, other| one.url == other.url);

@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use super::elastic::policy::{Policy, Rank};
 use super::gateways::Gateways;
 use super::map::{ClusterMap, META};
+use super::readiness_table::ReadinessTable;
 use super::revocations::{RevocationUpdate, Revocations};
 use super::routes::{Routes, forwarding_service};
 use crate::health::smoothed_delay::SmoothedDelay;
@@ -52,6 +53,7 @@ pub(crate) struct GridView {
     pub(crate) requests_per_s: AtomicU64,
     /// The live standalone gateways.
     pub(crate) gateways: Gateways,
+    pub(super) readiness: ReadinessTable,
     /// This process's background jobs.
     pub(crate) jobs: Jobs,
     /// Latency of the commands from this process's clients, on whichever node they execute.
@@ -84,6 +86,7 @@ impl GridView {
             connections: AtomicU64::new(0),
             requests_per_s: AtomicU64::new(0),
             gateways: Gateways::default(),
+            readiness: ReadinessTable::default(),
             jobs: Jobs::default(),
             command_delay: SmoothedDelay::for_commands(),
             transport,

@@ -23,6 +23,7 @@ use super::messages::{
 use super::meta::{execute_locally, execute_meta};
 use super::operations;
 use super::operators::sync;
+use super::readiness;
 use super::reconciler::serve_group_request;
 use super::space::{MapCommand, Rejection};
 use super::spool_files;
@@ -120,6 +121,9 @@ pub(crate) fn serve(
         SERVICE_LOAD => reporter::serve(components, from, payload, reply),
         SERVICE_POLICY | SERVICE_RESERVE => requests::serve(components, service, payload, reply),
         super::gateways::SERVICE_BROADCAST => {
+            if let Some(report) = payload.strip_prefix(readiness::PREFIX) {
+                return readiness::serve(components, from, report, reply);
+            }
             if !components.gateway_jobs.record(from, payload) {
                 components.observers.deliver(payload);
             }
