@@ -22,7 +22,7 @@ use crate::application::{ApplicationFactory, Setup};
 use crate::body_budget::BodyBudget;
 use crate::connection::accept::Listener;
 use crate::connection::tls::{TlsOptions, TlsTerminator};
-use crate::connection::{Admission, Connections, Readiness};
+use crate::connection::{Admission, Connections, Readiness, prober};
 use crate::edge::Edge;
 use crate::error::GatewayError;
 use crate::grid::{CommandKeys, Grid};
@@ -224,11 +224,12 @@ impl Gateway {
         self.tls_address
     }
 
-    /// Whether clients of every partition can be served.
+    /// Whether requests can be routed to every partition, except those that are lost for all gateways.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         let mut partitions = self.shared.grid.layout.iter();
         partitions.all(|partition| self.shared.grid.client.is_ready_for(partition))
+            || self.shared.readiness.is_serving()
     }
 
     /// Makes `/ready` report "not ready" while `is_starting` is set, for example during a startup check. Requests are still served.
@@ -333,8 +334,7 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
     }));
     let task = Arc::clone(shared);
     tasks.start(jobs.run(&READINESS, |_| async move {
-        let probe = |partition, deadline| task.app.probe(&task.grid, partition, deadline);
-        task.readiness.keep_polling(task.grid.layout, probe).await;
+        prober::keep_probing(&task).await;
     }));
     shared.app.start(shared);
 }

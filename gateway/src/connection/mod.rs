@@ -22,6 +22,7 @@ mod goodbye;
 pub mod http;
 mod in_flight;
 pub mod inbox;
+pub(crate) mod prober;
 mod readiness;
 mod session;
 mod socket;

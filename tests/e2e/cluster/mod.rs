@@ -12,6 +12,7 @@ pub(crate) mod members;
 pub(crate) mod moves;
 pub(crate) mod network_faults;
 pub(crate) mod pauses;
+pub(crate) mod probes;
 pub(crate) mod restarts;
 pub(crate) mod scaling;
 pub(crate) mod watchers;

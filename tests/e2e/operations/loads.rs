@@ -229,8 +229,9 @@ async fn hundreds_of_watchers_reconnect_at_once_with_no_gaps_and_few_queries() {
     let served = json!({"gateway": 400, "grid": 0, "snapshot": 0});
     assert_eq!(stormed["served_from"], served, "{stormed:#}");
     let query_count = queries().await - before;
+    // The readiness probes add nine queries a second.
     assert!(
-        query_count < 40,
+        query_count < 120,
         "400 watchers connected twice, and replicas were queried {query_count} times"
     );
     grid.stop().await;

@@ -1,11 +1,16 @@
 //! Liveness and readiness, which need no token, and the metrics, which are for operators.
+//!
+//! | probe | question |
+//! |---|---|
+//! | `/health` | Should the process keep running? Peers do not count, so that a shared fault restarts no node |
+//! | `/ready` | Should the gateway get clients? |
+//! | `/ready?replicas` | May another node be stopped? Older builds ignore the query, so the same manifests serve a rollback |
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use axum::Router;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use grid_core::PartitionId;
@@ -18,6 +23,9 @@ use crate::people::Bearer;
 use crate::protocol::code::ErrorCode;
 use crate::shared::{Shared, SharedState};
 
+/// How long the result of a replica check is reused. The probe needs no token, and each check sends requests to the leaders.
+const REPLICA_CHECK_LIFETIME: Duration = Duration::from_millis(200);
+
 pub(super) fn routes() -> Router<Arc<Shared>> {
     Router::new()
         .route("/health", get(health))
@@ -28,6 +36,10 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
 #[derive(Serialize)]
 struct Ready {
     ready: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing_replicas: Option<Vec<PartitionId>>,
     partitions: u32,
     /// The partitions that this gateway knows to be unavailable.
     without_leader: Vec<PartitionId>,
@@ -41,26 +53,40 @@ async fn health() -> HttpResult {
     ok(&serde_json::json!({"status": "ok"}))
 }
 
-async fn ready(shared: SharedState) -> HttpResult {
+/// `None` on a standalone gateway.
+async fn missing_replicas(shared: &Shared) -> Option<Vec<PartitionId>> {
+    let node = shared.node().ok()?;
+    let mut cached = shared.readiness.missing_replicas.lock().await;
+    cached.take_if(|(at, _)| at.elapsed() > REPLICA_CHECK_LIFETIME);
+    if cached.is_none() {
+        let unavailable = shared.readiness.history.lock().unavailable.clone();
+        let missing = node.missing_replicas(&unavailable).await;
+        *cached = Some((Instant::now(), missing));
+    }
+    cached.as_ref().map(|(_, missing)| missing.clone())
+}
+
+async fn ready(shared: SharedState, uri: Uri) -> HttpResult {
+    let mut parameters = uri.query().unwrap_or_default().split('&');
+    let missing_replicas = match parameters.any(|one| one.split('=').next() == Some("replicas")) {
+        true => missing_replicas(&shared).await,
+        false => None,
+    };
+    let lacks_replicas = missing_replicas.as_ref().is_some_and(|all| !all.is_empty());
+    let reason = shared.unready_reason();
+    let reason = reason.or(lacks_replicas.then_some("the node lacks replicas; stop no other node"));
     let node = shared.node().ok();
-    let partitions = || shared.grid.layout.iter();
-    let all_have_leaders = partitions().all(|partition| shared.grid.client.is_ready_for(partition));
-    let is_served = shared.readiness.is_ready(all_have_leaders, Instant::now());
-    // Every partition has a known leader but none responds, so all have lost their quorum.
-    let are_all_lost = all_have_leaders && !is_served;
-    let without_leader = partitions()
+    let failing = shared.readiness.history.lock().failing.clone();
+    let partitions = shared.grid.layout.iter();
+    let without_leader = partitions
         .filter(|partition| {
-            are_all_lost
+            failing.contains_key(partition)
                 || !shared.grid.client.is_ready_for(*partition)
                 || node.is_some_and(|node| node.has_lost_leader(*partition))
         })
         .collect();
-    let draining =
-        shared.readiness.leaving.load(Ordering::Relaxed) || shared.tasks.stopping.is_cancelled();
-    let knows_time = node.is_none_or(|node| node.knows_time());
     let clock = node.and_then(|node| node.clock_jump());
-    let is_starting = shared.readiness.starting.load(Ordering::Relaxed);
-    let ready = is_served && knows_time && !draining && !is_starting;
+    let ready = reason.is_none();
     let status = if ready {
         StatusCode::OK
     } else {
@@ -70,9 +96,11 @@ async fn ready(shared: SharedState) -> HttpResult {
         status,
         &Ready {
             ready,
+            reason,
+            missing_replicas,
             partitions: shared.grid.layout.partitions(),
             without_leader,
-            draining,
+            draining: shared.is_draining(),
             clock: clock.map(|jump| jump.to_string()),
         },
     )

@@ -5,7 +5,7 @@
 //! gateways, so that the others need not receive its change events. Those gateways are chosen by rendezvous hashing: every
 //! gateway computes the same ones, and a gateway that starts or stops changes at most one of them. Connected clients are not moved.
 //!
-//! Loopback and unspecified addresses are returned only to clients on this machine.
+//! Gateways that are not ready are left out. Loopback and unspecified addresses are returned only to clients on this machine.
 
 use std::net::IpAddr;
 
@@ -91,7 +91,8 @@ pub(super) async fn route(
         )
         .into());
     }
-    let mut gateways = shared.grid.client.gateways();
+    let is_ready = shared.unready_reason().is_none();
+    let mut gateways = shared.grid.client.ready_gateways(is_ready);
     let peer = peer.map(|Extension(peer)| peer);
     if !shared.identity.is_local_request(peer, &headers) {
         gateways.retain(|url| is_remotely_reachable(url));

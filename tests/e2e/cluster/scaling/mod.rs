@@ -8,3 +8,4 @@ mod kubernetes;
 mod lost_quorum;
 mod rejoining;
 mod replica_count;
+mod shared_faults;
