@@ -1,4 +1,5 @@
 # Three nodes and their database on one machine: docs/start/install.md. Elsewhere each node has a machine of its own.
+# A plain `up` replaces all nodes at once. To upgrade, run `up --detach --no-deps --wait node-N` for one node at a time.
 name: spacegrid
 
 x-node: &node

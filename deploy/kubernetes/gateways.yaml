@@ -105,7 +105,7 @@ spec:
             failureThreshold: 60
           readinessProbe:
             httpGet: {path: /ready, port: http}
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 2
           livenessProbe:
             httpGet: {path: /health, port: http}

@@ -36,7 +36,7 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   # The grid begins when all of its first nodes are there.
   podManagementPolicy: Parallel
-  # Of a restarted node, to catch up with the others before the next one stops.
+  # A build that fails soon after its start stops the rollout. Evictions do not wait for this.
   minReadySeconds: 10
   selector:
     matchLabels: {app: spacegrid-node}
@@ -117,10 +117,12 @@ spec:
             httpGet: {path: /health, port: http}
             periodSeconds: 5
             failureThreshold: 720
+          # Rollouts and the disruption budget stop the next node only after this one has all its replicas.
           readinessProbe:
-            httpGet: {path: /ready, port: http}
+            httpGet: {path: "/ready?replicas", port: http}
             periodSeconds: 2
-            timeoutSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 2
           livenessProbe:
             httpGet: {path: /health, port: http}
             periodSeconds: 10

@@ -5,8 +5,8 @@
 //!                       ─► `grid up` restarts it ─► its gateway is ready, its replicas are caught up
 //! ```
 //!
-//! A node is stopped only while every partition has a leader and all its replicas, so no partition ever lacks more than one
-//! replica.
+//! A node is stopped only while every partition has a leader and the other nodes have all their replicas, so no partition ever
+//! lacks more than one replica. A halted partition has a leader, and does not hold up a restart.
 
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,8 @@ const EXIT_WAIT: Duration = Duration::from_secs(30);
 /// How long a node may take to restart, including reading its log.
 pub const RESTART_WAIT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// Longer than a node's check of its replicas.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// A replica that lags by more entries could not take over immediately.
 const LAG_ENTRIES_MAX: u64 = 64;
 
@@ -77,6 +78,43 @@ pub fn health_problems(cluster: &ClusterView) -> Vec<String> {
     problems
 }
 
+/// [`health_problems`] sees only the partitions' replicas that exist. The cluster map shows those that a node has yet to get, and
+/// the probes of this machine's nodes also cover the map's own replicas, and states that are still loading.
+async fn obstacles_to_stop(
+    data_dir: &DataDir,
+    api: &Api,
+    stopping: NodeId,
+) -> anyhow::Result<Vec<String>> {
+    let cluster = ClusterView::fetch(api).await?;
+    let mut problems = health_problems(&cluster);
+    let local = data_dir.read()?.map(|grid| grid.nodes).unwrap_or_default();
+    for id in cluster.nodes.iter().map(|node| node.node_id) {
+        if id == stopping || !problems.is_empty() {
+            continue;
+        }
+        let mut maps = cluster
+            .statuses()
+            .flat_map(|status| &status.attached.placement);
+        if maps.any(|map| map.awaited_replicas.contains_key(&id)) {
+            problems.push(format!("node {id} has yet to get its replicas"));
+        } else if let Some(node) = local.iter().find(|node| node.id == id) {
+            let url = format!("{}/ready?replicas", node.gateway_url());
+            if !passes_probe(&url).await {
+                problems.push(format!(
+                    "node {id} is not ready or lacks replicas ({url} has the reason)"
+                ));
+            }
+        }
+    }
+    Ok(problems)
+}
+
+async fn passes_probe(url: &str) -> bool {
+    let request = http_client::plain().get(url).timeout(REQUEST_TIMEOUT);
+    let response = request.send().await;
+    response.is_ok_and(|response| response.status().is_success())
+}
+
 /// A duration in whole milliseconds.
 #[must_use]
 pub fn millis(duration: Duration) -> u64 {
@@ -88,12 +126,15 @@ pub fn millis(duration: Duration) -> u64 {
 /// # Errors
 /// If the grid does not become healthy in time, or the node does not run on this machine, exit or restart.
 pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow::Result<Restarted> {
-    await_healthy(api, HEALTHY_WAIT).await.with_context(|| {
-        format!(
-            "node {} is not restarted, because the grid could lose a partition",
-            node.id
-        )
-    })?;
+    let obstacles = || obstacles_to_stop(data_dir, api, node.id);
+    await_no_problems(HEALTHY_WAIT, obstacles)
+        .await
+        .with_context(|| {
+            format!(
+                "node {} is not restarted, because the grid could lose a partition",
+                node.id
+            )
+        })?;
     let old = process_id(data_dir, node.id).ok_or_else(|| {
         Failure::Unreachable(format!(
             "node {} does not run on this machine; start the grid with `grid up`",
@@ -133,17 +174,11 @@ pub async fn await_restarted(
     })
     .await
     .with_context(|| format!("node {}", node.id))?;
-    let http = http_client::plain_builder()
-        .timeout(REQUEST_TIMEOUT)
-        .build()?;
     let ready = format!("{}/ready", node.gateway_url());
     wait_for(
         RESTART_WAIT,
         "its gateway does not become ready",
-        async || {
-            let response = http.get(&ready).send().await.ok()?;
-            response.status().is_success().then_some(())
-        },
+        async || passes_probe(&ready).await.then_some(()),
     )
     .await
     .with_context(|| format!("node {}", node.id))?;
@@ -161,9 +196,17 @@ pub async fn await_restarted(
 /// # Errors
 /// [`Failure::Refused`] on timeout, listing the remaining problems.
 pub async fn await_healthy(api: &Api, timeout: Duration) -> anyhow::Result<()> {
+    let problems = || async move { Ok(health_problems(&ClusterView::fetch(api).await?)) };
+    await_no_problems(timeout, problems).await
+}
+
+async fn await_no_problems<F: Future<Output = anyhow::Result<Vec<String>>>>(
+    timeout: Duration,
+    find: impl Fn() -> F,
+) -> anyhow::Result<()> {
     let deadline = Instant::now() + timeout;
     loop {
-        let problems = health_problems(&ClusterView::fetch(api).await?);
+        let problems = find().await?;
         if problems.is_empty() {
             return Ok(());
         }

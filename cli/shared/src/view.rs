@@ -121,6 +121,16 @@ pub struct AttachedServices {
     pub pump: Option<PumpView>,
     /// Whether the grid runs without the applications.
     pub no_apps: bool,
+    /// The node's view of the cluster map, if reported.
+    pub placement: Option<PlacementView>,
+}
+
+/// A node's view of the cluster map.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct PlacementView {
+    /// The nodes that are due to get replicas which the grid is short of, and how many.
+    pub awaited_replicas: BTreeMap<NodeId, usize>,
 }
 
 /// The status of a node's pump.

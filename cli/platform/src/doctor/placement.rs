@@ -65,7 +65,6 @@ mod tests {
     fn placed(zones: [&str; 3], map_replicas: &[u64]) -> Observations {
         let placement = Placement {
             epoch: 2,
-            has_uneven_leaders: false,
             replicas: 3,
             zones: (1..).zip(zones.map(str::to_owned)).collect(),
             map_replicas: map_replicas.to_vec(),
@@ -73,6 +72,7 @@ mod tests {
                 zone: zones[0].to_owned(),
                 groups: vec![PartitionId(0)],
             }],
+            ..Placement::default()
         };
         let mut observed = healthy();
         let value = serde_json::to_value(placement).expect("plain");

@@ -21,6 +21,8 @@ pub(crate) struct Placement {
     pub(crate) zones: BTreeMap<NodeId, String>,
     /// The nodes with a replica of the map itself.
     pub(crate) map_replicas: Vec<NodeId>,
+    /// The nodes that are due to get replicas which the grid is short of, and how many.
+    pub(crate) awaited_replicas: BTreeMap<NodeId, usize>,
     pub(crate) zone_risks: Vec<ZoneRisk>,
     /// Whether preferences, weights or dedicated sales make some nodes lead more partitions than others.
     pub(crate) has_uneven_leaders: bool,
@@ -37,6 +39,11 @@ impl Placement {
                 .map(|(node, entry)| (node, entry.zone.clone()))
                 .collect(),
             map_replicas: meta.map(|group| group.replicas.clone()).unwrap_or_default(),
+            awaited_replicas: map
+                .members()
+                .map(|(node, _)| (node, map.awaited_replicas(node).len()))
+                .filter(|(_, count)| *count > 0)
+                .collect(),
             zone_risks: map.zone_risks(),
             has_uneven_leaders: policy.leaders != LeaderPreferences::default()
                 || !policy.weights.is_empty()
