@@ -4,7 +4,9 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use crate::cluster::probes::await_status;
 use crate::support::faulty_disk::{REAL_SEGMENTS, SmallDisk};
+use crate::support::link::LinkState;
 use crate::support::nodes::Nodes;
 use crate::support::{Grid, closed_port, person, text, wait_for};
 
@@ -25,6 +27,25 @@ async fn the_doctor_distinguishes_an_isolated_node_a_dead_node_and_a_stopped_dat
         .await_finding(&all, "database_stopped", "the database", &others)
         .await;
     assert!(!stopped["evidence"].as_array().expect("a list").is_empty());
+
+    // Node 2 has only node 1's word that node 3 runs.
+    nodes.set_link(2, 3, LinkState::Refused);
+    let half_cut = nodes
+        .await_finding(&[2], "partitioned_node", "node 3", &["dead_node"])
+        .await;
+    assert!(text(&half_cut["cause"]).contains("from some"), "{half_cut}");
+    wait_for("the other four links have a round trip", async || {
+        let links = nodes.run(&all, &["doctor"]).json["links"].take();
+        let measured = links
+            .as_array()?
+            .iter()
+            .filter(|link| link["round_trip_us"].is_u64());
+        (measured.count() == 4).then_some(())
+    })
+    .await;
+    // Node 3 serves through node 1, but does not count for the quorums that node 2 leads.
+    await_status(nodes.url(3), "/ready?replicas", 503).await;
+    await_status(nodes.url(3), "/ready", 200).await;
 
     nodes.set_reachable(3, false);
     let cut_off = nodes

@@ -20,6 +20,7 @@ mod from_node;
 mod gather;
 mod growth;
 mod jobs;
+mod links;
 mod messaging;
 mod nodes;
 mod observations;
@@ -37,12 +38,13 @@ pub use finding::{Finding, Severity};
 pub(crate) use from_node::SlowObservations;
 pub(crate) use gather::gather;
 pub use observations::node_list;
-pub(crate) use observations::{ListedUnit, Observations, UnitListing};
+pub(crate) use observations::{Link, ListedUnit, Observations, UnitListing};
 
 /// Runs all checks, and returns the findings, most severe first.
 pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     let mut findings = Vec::new();
     nodes::check(observed, &mut findings);
+    links::check(observed, &mut findings);
     disks::check(observed, &mut findings);
     replicas::check(observed, &mut findings);
     placement::check(observed, &mut findings);

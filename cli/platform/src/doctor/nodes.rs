@@ -1,6 +1,6 @@
-//! Findings about nodes: dead, unresponsive, partitioned or rejected by peers, and version or clock skew.
+//! Findings about nodes: dead, unresponsive or rejected by peers, and version or clock skew.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use grid::ClockJump;
 
@@ -16,11 +16,13 @@ const ROUND_TRIP_MAX_MS: u64 = 400;
 /// A node leads too many partitions if it exceeds its fair share by more than this percentage, and by at least two.
 const LEADERS_ABOVE_FAIR_PERCENT: usize = 100;
 
+pub(super) const SLOW_NODE_ACTION: &str = "check its processor, swapping and network interface; if it is just far away, \
+                                           keep leaders off it (docs/operating/scaling.md)";
+
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     for (&id, node) in &observed.nodes {
         findings.extend(unreachable_node(observed, id, node));
     }
-    findings.extend(cut_off(observed));
     findings.extend(refused(observed));
     findings.extend(clocks(observed));
     findings.extend(clock_jump(observed));
@@ -31,7 +33,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
 }
 
 /// Critical if any partition has no leader, and otherwise a warning.
-fn severity_of_loss(observed: &Observations) -> Severity {
+pub(super) fn severity_of_loss(observed: &Observations) -> Severity {
     let mut partitions = observed.health.partitions.iter();
     Severity::critical_if(partitions.any(|partition| partition.leader.is_none()))
 }
@@ -46,8 +48,22 @@ fn unreachable_node(observed: &Observations, id: u64, node: &NodeObservation) ->
         Some(url) => format!(" at {url}"),
         None => String::new(),
     };
+    let links = observed.links().into_iter();
+    let working = links.filter(|link| link.to == id && link.is_working);
+    let reached_by: Vec<u64> = working.map(|link| link.from).collect();
     match &node.gateway {
         GatewayAnswer::Answered => None,
+        GatewayAnswer::Unknown if node.status.is_none() && !reached_by.is_empty() => {
+            evidence.push(format!("it still answers {}", node_list(&reached_by)));
+            Some(Finding {
+                code: "slow_node",
+                severity: severity_of_loss(observed),
+                subject: format!("node {id}"),
+                cause: "its process runs, but did not report its status in time".to_owned(),
+                evidence,
+                action: SLOW_NODE_ACTION.to_owned(),
+            })
+        }
         GatewayAnswer::Refused(error) => {
             evidence.insert(0, format!("its gateway{place}: {error}"));
             // The node's peers reach it, so only its gateway is affected.
@@ -135,81 +151,6 @@ fn replacement(observed: &Observations, id: u64) -> String {
     match is_short {
         true => format!("add a node to take its replicas, then {remove}"),
         false => remove,
-    }
-}
-
-/// Pairs of running nodes of which the first cannot reach the second.
-fn broken_links(observed: &Observations) -> BTreeSet<(u64, u64)> {
-    let runs: BTreeSet<u64> = observed.statuses().map(|(id, _)| id).collect();
-    observed
-        .statuses()
-        .flat_map(|(from, status)| status.unreachable.iter().map(move |to| (from, *to)))
-        .filter(|(_, to)| runs.contains(to))
-        .collect()
-}
-
-/// Running nodes that are cut off from others by the network. The finding names the node with the most broken links.
-fn cut_off(observed: &Observations) -> Vec<Finding> {
-    let mut links = broken_links(observed);
-    // An unresponsive node already has a finding.
-    links.retain(|(from, to)| {
-        let is_silent = |id| {
-            let node = observed.nodes.get(id);
-            node.is_some_and(|node| matches!(node.gateway, GatewayAnswer::Silent(_)))
-        };
-        !is_silent(from) && !is_silent(to)
-    });
-    let mut findings = Vec::new();
-    while !links.is_empty() {
-        let mut counts: BTreeMap<u64, usize> = BTreeMap::new();
-        for (from, to) in &links {
-            *counts.entry(*from).or_default() += 1;
-            *counts.entry(*to).or_default() += 1;
-        }
-        let most = counts.iter().max_by_key(|(id, count)| (**count, **id));
-        let Some((&id, _)) = most else { break };
-        let cannot_reach: Vec<u64> = pick(&links, |(from, to)| (*from == id).then_some(*to));
-        let unreached_by: Vec<u64> = pick(&links, |(from, to)| (*to == id).then_some(*from));
-        links.retain(|(from, to)| *from != id && *to != id);
-        findings.push(partitioned(observed, id, &cannot_reach, &unreached_by));
-    }
-    findings
-}
-
-fn pick(links: &BTreeSet<(u64, u64)>, of: impl Fn(&(u64, u64)) -> Option<u64>) -> Vec<u64> {
-    links.iter().filter_map(of).collect()
-}
-
-fn partitioned(
-    observed: &Observations,
-    id: u64,
-    cannot_reach: &[u64],
-    unreached_by: &[u64],
-) -> Finding {
-    let mut evidence = vec![format!("node {id} runs and reports its status")];
-    if !cannot_reach.is_empty() {
-        evidence.push(format!("it cannot reach {}", node_list(cannot_reach)));
-    }
-    if !unreached_by.is_empty() {
-        evidence.push(format!("{} cannot reach it", node_list(unreached_by)));
-    }
-    let direction = match (cannot_reach.is_empty(), unreached_by.is_empty()) {
-        (false, false) => "in both directions",
-        (false, true) => "from it to them only",
-        _ => "from them to it only",
-    };
-    Finding {
-        code: "partitioned_node",
-        severity: severity_of_loss(observed),
-        subject: format!("node {id}"),
-        cause: format!(
-            "a network partition separates it from other nodes, {direction}; its process runs"
-        ),
-        evidence,
-        action: format!(
-            "check the network and the firewall between the nodes' --raft-listen ports, and that \
-             --members names node {id} by the right address on every node"
-        ),
     }
 }
 
@@ -410,30 +351,6 @@ mod tests {
         assert_eq!(findings[0].severity, Severity::Warning);
         assert!(findings[0].evidence[1].contains("node 1, node 2"));
         assert!(findings[0].evidence[2].contains("its log is damaged"));
-    }
-
-    #[test]
-    fn a_partitioned_node_is_distinguished_from_a_dead_one() {
-        let mut observed = healthy();
-        node(&mut observed, 3).unreachable = vec![1, 2];
-        for id in [1, 2] {
-            node(&mut observed, id).unreachable = vec![3];
-        }
-        let finding = by_code(&observed, "partitioned_node");
-        assert_eq!(finding.subject, "node 3");
-        assert!(finding.cause.contains("both"));
-        assert!(
-            examine(&observed)
-                .iter()
-                .all(|finding| finding.code != "dead_node")
-        );
-
-        let mut observed = healthy();
-        node(&mut observed, 1).unreachable = vec![2];
-        node(&mut observed, 3).unreachable = vec![2];
-        let finding = by_code(&observed, "partitioned_node");
-        assert_eq!(finding.subject, "node 2");
-        assert!(finding.cause.contains("from them to it only"));
     }
 
     #[test]

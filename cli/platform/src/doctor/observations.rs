@@ -1,6 +1,6 @@
 //! The input of the doctor's checks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use data_pump::database::AccessError;
 use grid::NodeStatus;
@@ -41,6 +41,18 @@ pub(crate) struct NodeObservation {
     pub(crate) joined_here: bool,
     /// How far its clock is ahead of this machine's, and the round-trip time of the measurement, in milliseconds.
     pub(crate) clock_ahead_ms: Option<(i64, u64)>,
+}
+
+/// The connections that one node has opened to another.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(crate) struct Link {
+    pub(crate) from: u64,
+    pub(crate) to: u64,
+    pub(crate) is_working: bool,
+    /// The recent median; `None` while the link is down.
+    pub(crate) round_trip_us: Option<u64>,
+    /// The connections that were closed for silence in the last five minutes.
+    pub(crate) recent_timeouts: u32,
 }
 
 /// The database's state.
@@ -149,6 +161,20 @@ impl Observations {
             .filter_map(|(id, node)| Some((*id, node.status.as_ref()?)))
     }
 
+    /// The links of the nodes that answered. Older builds report none.
+    pub(crate) fn links(&self) -> Vec<Link> {
+        let links = self.statuses().flat_map(|(from, status)| {
+            status.links().into_iter().map(move |link| Link {
+                from,
+                to: link.node_id,
+                is_working: link.is_working,
+                round_trip_us: link.round_trip_us,
+                recent_timeouts: link.recent_timeouts,
+            })
+        });
+        links.collect()
+    }
+
     /// The pumps of the nodes that answered.
     pub(crate) fn pumps(&self) -> impl Iterator<Item = (u64, AttachedPump)> {
         self.statuses()
@@ -184,10 +210,17 @@ impl Observations {
     /// The nodes that run and cannot reach a node.
     pub(crate) fn cut_off_from(&self, node: u64) -> Vec<u64> {
         self.statuses()
-            .filter(|(_, status)| status.unreachable.contains(&node))
+            .filter(|(_, status)| unreachable_peers(status).contains(&node))
             .map(|(id, _)| id)
             .collect()
     }
+}
+
+/// The peers to which a node has no connection, or one that carries no traffic.
+pub(super) fn unreachable_peers(status: &NodeStatus) -> BTreeSet<u64> {
+    let silent = status.links().into_iter().filter(|link| !link.is_working);
+    let closed = status.unreachable.iter().copied();
+    silent.map(|link| link.node_id).chain(closed).collect()
 }
 
 /// Formats node IDs as `node 1, node 2`.

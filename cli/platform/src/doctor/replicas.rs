@@ -1,4 +1,4 @@
-//! Findings about diverged, halted, stopped or lagging replicas, and about partitions without a quorum.
+//! Findings about diverged, halted, stopped, stale, missing or lagging replicas, and about partitions without a quorum.
 
 use cli_shared::output::comma_separated;
 use grid::health::{LAG_ENTRIES_MAX, PartitionHealth};
@@ -27,6 +27,12 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     );
     without_leader(observed, findings);
     findings.extend(lagging(observed));
+    findings.extend(catching_up(observed));
+    findings.extend(
+        observed
+            .statuses()
+            .filter_map(|(id, status)| stale(observed, id, status)),
+    );
 }
 
 fn diverged(id: u64, replica: &ReplicaStatus) -> Option<Finding> {
@@ -202,6 +208,65 @@ fn without_leader(observed: &Observations, findings: &mut Vec<Finding>) {
     }
 }
 
+/// Nodes that are getting replicas. That is a warning while a group is short of them, and routine during a move.
+fn catching_up(observed: &Observations) -> Vec<Finding> {
+    let awaited = observed.placement().unwrap_or_default().awaited_replicas;
+    let findings = observed.statuses().filter_map(|(id, _)| {
+        let is_joining = |health: &&PartitionHealth| health.moving.as_ref().is_some_and(|moving| moving.joining.contains(&id));
+        let joining = observed.health.partitions.iter().filter(is_joining);
+        let mut evidence: Vec<String> = joining.map(|health| format!("it is receiving partition {}", health.partition)).collect();
+        evidence.extend(awaited.get(&id).map(|count| format!("replicas still to come: {count}")));
+        (!evidence.is_empty()).then(|| Finding {
+            code: "node_catching_up",
+            severity: match awaited.contains_key(&id) {
+                true => Severity::Warning,
+                false => Severity::Notice,
+            },
+            subject: format!("node {id}"),
+            cause: "it runs, but does not have all its replicas yet".to_owned(),
+            evidence,
+            action: "stop no other node until its `/ready?replicas` answers 200; `grid node list` shows the moves, \
+                     and what holds them up"
+                .to_owned(),
+        })
+    });
+    findings.collect()
+}
+
+/// Voters that do not follow their working leader, unless a start, an outage, a broken link or lag explains it.
+fn stale(observed: &Observations, id: u64, status: &NodeStatus) -> Option<Finding> {
+    let unreached_by = observed.cut_off_from(id);
+    let mut partitions = status.stale_partitions();
+    partitions.retain(|partition| {
+        let health = observed.health.partitions.get(partition.0 as usize);
+        health
+            .zip(status.replica(*partition))
+            .is_some_and(|(health, replica)| {
+                health
+                    .leader
+                    .is_some_and(|leader| !unreached_by.contains(&leader))
+                    && health
+                        .lag_entries
+                        .get(&id)
+                        .is_some_and(|lag| *lag <= LAG_ENTRIES_MAX)
+                    && replica.fault.is_none()
+                    && replica.divergence.is_none()
+            })
+    });
+    (!partitions.is_empty() && status.uptime_ms > FIRST_ELECTION_MS_MAX).then(|| Finding {
+        code: "stale_replica",
+        severity: Severity::Warning,
+        subject: format!("node {id}"),
+        cause: "it is connected, but its replicas do not keep up with their leaders, so subscribers are served from \
+                other replicas"
+            .to_owned(),
+        evidence: vec![format!("partitions {}", comma_separated(partitions))],
+        action: "after a restart, wait until it has caught up; otherwise check whether its disk hangs or is full, and \
+                 its bandwidth. Stop no other node meanwhile"
+            .to_owned(),
+    })
+}
+
 fn lagging(observed: &Observations) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (id, _) in observed.statuses() {
@@ -342,6 +407,30 @@ mod tests {
                 .iter()
                 .all(|finding| finding.code != "no_leader")
         );
+    }
+
+    #[test]
+    fn a_stale_replica_is_reported_unless_its_leader_cannot_reach_it() {
+        let mut observed = healthy();
+        let attached = &mut node(&mut observed, 3).attached;
+        attached.insert("stale_partitions".to_owned(), serde_json::json!([0]));
+        assert_eq!(by_code(&observed, "stale_replica").subject, "node 3");
+        node(&mut observed, 1).unreachable = vec![3];
+        assert!(
+            examine(&observed)
+                .iter()
+                .all(|finding| finding.code != "stale_replica")
+        );
+    }
+
+    #[test]
+    fn a_node_that_awaits_replicas_is_catching_up() {
+        let mut observed = healthy();
+        let placement = serde_json::json!({"map_replicas": [1, 2], "awaited_replicas": {"3": 2}});
+        node(&mut observed, 1)
+            .attached
+            .insert("placement".to_owned(), placement);
+        assert_eq!(by_code(&observed, "node_catching_up").subject, "node 3");
     }
 
     #[test]

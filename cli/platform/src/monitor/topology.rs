@@ -2,7 +2,7 @@
 
 use grid::elastic::GridLoad;
 use grid::health::{GridHealth, HealthState};
-use grid::{ClusterMap, NodeId, NodeReport, NodeState};
+use grid::{ClusterMap, LinkStatus, NodeId, NodeReport, NodeState, NodeStatus};
 use serde::Serialize;
 
 use crate::status::cluster;
@@ -22,6 +22,8 @@ pub(super) struct NodeView<'a> {
     url: Option<String>,
     tls_url: Option<String>,
     reports_jobs: bool,
+    /// The working link with the longest round trip.
+    slowest_link: Option<LinkStatus>,
 }
 
 #[derive(Debug, Serialize)]
@@ -64,6 +66,11 @@ pub(super) fn nodes<'a>(
             url: status.and_then(cluster::gateway_url),
             tls_url: status.and_then(|status| cluster::gateway(status)?.tls_url),
             reports_jobs: status.is_some_and(|status| !status.jobs.is_empty()),
+            slowest_link: status
+                .into_iter()
+                .flat_map(NodeStatus::links)
+                .filter(|link| link.round_trip_us.is_some())
+                .max_by_key(|link| link.round_trip_us),
         }
     });
     views.collect()

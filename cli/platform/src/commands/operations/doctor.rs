@@ -1,13 +1,19 @@
 //! `grid doctor`: prints the causes of an unhealthy grid, and their remedies.
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use cli_shared::output::table;
 use grid::health::HealthState;
 use serde::Serialize;
 
 use crate::application::Build;
-use crate::doctor::{Finding, Severity, examine, gather};
+use crate::doctor::{Finding, Link, Severity, examine, gather};
+
+/// The table of more nodes would not fit a terminal.
+const TABLE_NODES_MAX: usize = 12;
 
 /// `grid doctor`
 #[derive(Clone, Copy, Debug, Args)]
@@ -23,6 +29,7 @@ struct Report {
     ok: bool,
     state: HealthState,
     findings: Vec<Finding>,
+    links: Vec<Link>,
 }
 
 /// Prints the findings. Fails if any is more severe than a notice.
@@ -36,6 +43,7 @@ pub(crate) async fn run(build: Build, context: &Context, args: DoctorArgs) -> an
             .all(|finding| finding.severity == Severity::Notice),
         state: observed.health.state,
         findings,
+        links: observed.links(),
     };
     context.output.result(&report, || text(&report))?;
     Failure::from_printed_check(report.ok)
@@ -59,5 +67,37 @@ fn text(report: &Report) -> String {
         }
         text.push_str(&format!("  do:   {}\n", finding.action));
     }
-    text
+    text + &round_trips(&report.links)
+}
+
+fn round_trips(links: &[Link]) -> String {
+    let nodes: BTreeSet<u64> = links.iter().flat_map(|link| [link.from, link.to]).collect();
+    let Some(longest) = links.iter().max_by_key(|link| link.round_trip_us) else {
+        return String::new();
+    };
+    if nodes.len() > TABLE_NODES_MAX {
+        let (ms, from, to) = (round_trip(longest), longest.from, longest.to);
+        return format!(
+            "\nlongest round trip, ms: {ms}, from node {from} to node {to}; --json lists all\n"
+        );
+    }
+    let columns = nodes.iter().map(|to| format!("to {to}"));
+    let mut rows = table(["round trip, ms".to_owned()].into_iter().chain(columns));
+    for own in links.chunk_by(|one, next| one.from == next.from) {
+        let mut row = vec![format!("from node {}", own[0].from)];
+        row.extend(nodes.iter().map(|to| {
+            let link = own.iter().find(|link| link.to == *to);
+            link.map(round_trip).unwrap_or_default()
+        }));
+        rows.add_row(row);
+    }
+    format!("\n{rows}\n")
+}
+
+fn round_trip(link: &Link) -> String {
+    match link.round_trip_us {
+        _ if !link.is_working => "down".to_owned(),
+        Some(us) => format!("{:.1}", us as f64 / 1e3),
+        None => "?".to_owned(),
+    }
 }
