@@ -53,6 +53,10 @@ const SHUTDOWN_TIMEOUT_MS: u64 = 5_000;
 static LISTENER: JobSpec = JobSpec::internal("listener", "accepts client connections");
 static REVOCATIONS: JobSpec =
     JobSpec::internal("revocations", "closes the connections of revoked sessions");
+static ISOLATION: JobSpec = JobSpec::internal(
+    "isolation",
+    "sends clients away when the gateway is cut off",
+);
 static LOAD: JobSpec = JobSpec::internal("client_load", "measures the gateway's load");
 static READINESS: JobSpec = JobSpec::internal("readiness", "probes the partitions for /ready");
 
@@ -325,6 +329,11 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
     let task = Arc::clone(shared);
     tasks.start(jobs.run(&REVOCATIONS, |_| async move {
         task.connections.close_revoked(&task.identity).await;
+    }));
+    let task = Arc::clone(shared);
+    tasks.start(jobs.run(&ISOLATION, |_| async move {
+        let is_isolated = || task.hub.has_stale_feed() && task.is_cut_off();
+        task.connections.close_when(is_isolated).await;
     }));
     let task = Arc::clone(shared);
     tasks.start(jobs.run(&LOAD, |_| async move {

@@ -77,6 +77,11 @@ impl Shared {
         state.expect("the gateway runs this application")
     }
 
+    /// Whether another gateway may serve the requests that fail here. False for a partition that all gateways have lost.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        self.grid.client.is_cut_off() || !self.readiness.is_serving()
+    }
+
     /// The local node, for admin routes.
     ///
     /// # Errors

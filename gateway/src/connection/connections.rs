@@ -18,6 +18,8 @@ const RECONNECTS_PER_S: u64 = 4_000;
 const RECONNECT_MS_SPREAD_MIN: u64 = 50;
 /// How often the autoscaler gets this gateway's load.
 const REPORT_PERIOD: Duration = Duration::from_secs(1);
+/// How often the gateway checks whether it can still serve a subscriber.
+const ISOLATION_POLL: Duration = Duration::from_millis(250);
 
 /// The open connections of this gateway, at most `connections_max`.
 #[derive(Debug, Default)]
@@ -99,6 +101,28 @@ impl Connections {
                 tracing::info!(closed, "sessions were revoked");
             }
         }
+    }
+
+    /// Sends all clients to other gateways, once each time that this one becomes isolated. Clients that return may stay, because
+    /// stale reads still work. Runs for the lifetime of the gateway.
+    pub(crate) async fn close_when(&self, is_isolated: impl Fn() -> bool) {
+        let mut was_isolated = false;
+        loop {
+            tokio::time::sleep(ISOLATION_POLL).await;
+            let is_isolated = is_isolated();
+            if is_isolated && !was_isolated {
+                tracing::warn!("this gateway is cut off; its clients are sent to other gateways");
+                for (outlet, _) in self.open.lock().values() {
+                    outlet.end(EndReason::Stale);
+                }
+            }
+            was_isolated = is_isolated;
+        }
+    }
+
+    /// A random reconnect delay, for when all open connections may be closing at once.
+    pub(super) fn spread_reconnect_ms(&self, rng: &Rng) -> u64 {
+        1 + rng.unique() as u64 % reconnect_spread_ms(self.count())
     }
 
     /// A random reconnect delay for a client of a stopping gateway. The window grows with the number of drained connections.

@@ -25,7 +25,8 @@ use crate::protocol::request::{BadMessage, CallMessage, Envelope, Request};
 use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
 use crate::spaces::take;
-use crate::topics::{ResumeRequest, Subscriber};
+use crate::topics::freshness::stale_failure;
+use crate::topics::{EndReason, ResumeRequest, Subscriber};
 use crate::units::subscription;
 
 /// A request to subscribe or unsubscribe.
@@ -78,7 +79,8 @@ impl Session {
                 self.in_flight.push(Box::pin(work));
             }
             Request::Ping => {
-                let data = json!({"timestamp": now().as_millis()});
+                let data =
+                    json!({"timestamp": now().as_millis(), "cut_off": self.shared.is_cut_off()});
                 self.reply(RequestKind::Ping, envelope.id, &data);
             }
             Request::Subscribe {
@@ -300,6 +302,7 @@ impl Session {
                 return self.in_flight.push(Box::pin(work));
             }
         };
+        self.outlet.set_request_id(topic, id.clone());
         let subscriber = Subscriber {
             key: (self.caller.user, self.number),
             address: self.caller.address,
@@ -311,6 +314,31 @@ impl Session {
         let shared = Arc::clone(&self.shared);
         let work = work::subscribe(shared, subscriber, topic, past);
         self.in_flight.push(Box::pin(work));
+    }
+
+    /// Notifies the client of subscriptions whose feed has become stale. Returns whether there were any.
+    ///
+    /// Every client acts on a `goodbye`, so that is used unless it would interrupt other partitions' subscriptions. After an error
+    /// the subscription stays, so that a client which ignores the error still gets each event when the feed returns.
+    pub(super) fn report_stale_topics(&mut self) -> bool {
+        let hub = &self.shared.hub;
+        let is_stale = |topic: Topic| hub.is_stale(hub.grid.layout.partition_of(topic.id()));
+        let found = self.outlet.take_stale(is_stale);
+        let Some((stale, has_others)) = found.filter(|(stale, _)| !stale.is_empty()) else {
+            return false;
+        };
+        self.drain_queue();
+        if !has_others && self.waiting_takes() == 0 {
+            self.outlet.end(EndReason::Stale);
+            return true;
+        }
+        // Without a delay, so that the client's new request does not cross with events of the returning feed.
+        let failure = stale_failure(0);
+        for (topic, id) in stale {
+            self.socket
+                .push_text(&message::topic_error(id.as_deref(), Some(topic), &failure));
+        }
+        true
     }
 
     pub(super) fn unsubscribe(&mut self, topic: Topic) {

@@ -34,6 +34,8 @@ pub(crate) enum CloseCause {
     Draining,
     SlowConsumer,
     Resync,
+    /// Like `Resync`, but for many clients at once.
+    Stale,
     IdleTimeout,
     MessageTooLarge,
     InvalidUtf8,
@@ -52,6 +54,7 @@ impl CloseCause {
             EndReason::Draining => Self::Draining,
             EndReason::SlowConsumer => Self::SlowConsumer,
             EndReason::Resync => Self::Resync,
+            EndReason::Stale => Self::Stale,
             EndReason::Revoked => Self::SessionRevoked,
         }
     }
@@ -73,7 +76,7 @@ impl CloseCause {
             Self::Broken => "broken",
             Self::Draining => "draining",
             Self::SlowConsumer => "slow_consumer",
-            Self::Resync => "resync",
+            Self::Resync | Self::Stale => "resync",
             Self::IdleTimeout => "idle_timeout",
             Self::MessageTooLarge => "message_too_large",
             Self::InvalidUtf8 => "invalid_utf8",
@@ -89,7 +92,7 @@ impl CloseCause {
             Self::Closed | Self::Broken => CloseCode::Normal,
             Self::Draining => CloseCode::Away,
             Self::SlowConsumer => CloseCode::Again,
-            Self::Resync => CloseCode::Restart,
+            Self::Resync | Self::Stale => CloseCode::Restart,
             Self::IdleTimeout | Self::Flood | Self::SessionExpired | Self::SessionRevoked => {
                 CloseCode::Policy
             }

@@ -190,6 +190,7 @@ pub(super) async fn run(
     let rng = &shared.edge.rng;
     let retry_after_ms = match ending {
         CloseCause::Draining => shared.connections.reconnect_after_ms(rng),
+        CloseCause::Stale => shared.connections.spread_reconnect_ms(rng),
         _ => rng.retry_after_ms(),
     };
     let goodbye = message::goodbye(ending.reason(), retry_after_ms, &cursors);
@@ -207,10 +208,7 @@ impl Session {
         let mut now = Instant::now();
         loop {
             let ended = self.outlet.ended();
-            if let Some(
-                reason @ (EndReason::SlowConsumer | EndReason::Resync | EndReason::Revoked),
-            ) = ended
-            {
+            if let Some(reason) = ended.filter(|reason| *reason != EndReason::Draining) {
                 return Poll::Ready(CloseCause::of_reason(reason));
             }
             let is_draining = ended.is_some();
@@ -473,7 +471,7 @@ impl Session {
         if self.socket.blocked.is_some() {
             return false;
         }
-        let mut took = self.drain_queue();
+        let mut took = self.drain_queue() | self.report_stale_topics();
         // State updates were skipped while the queue was not empty. Catch up now, after the queued events.
         while let Some(topic) = self.outlet.behind() {
             took = true;

@@ -28,6 +28,8 @@ struct ErrorReply<'a> {
     kind: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     id: Option<&'a RawValue>,
+    #[serde(flatten)]
+    topic: Option<TopicFields>,
     code: &'static str,
     message: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -123,9 +125,15 @@ pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Frame {
 
 /// An error reply.
 pub fn error(id: Option<&str>, failure: &Failure) -> Bytes {
+    topic_error(id, None, failure)
+}
+
+/// An error that names the subscription which it interrupts.
+pub(crate) fn topic_error(id: Option<&str>, topic: Option<Topic>, failure: &Failure) -> Bytes {
     bytes(&ErrorReply {
         kind: "error",
         id: raw(id),
+        topic: topic.map(Topic::fields),
         code: failure.name(),
         message: &failure.message,
         detail: failure.detail.as_ref(),

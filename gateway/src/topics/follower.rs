@@ -16,6 +16,11 @@ use crate::protocol::pace::Pace;
 
 /// The delay before a stopped feed is reopened.
 const FEED_RETRY_MS: u64 = 200;
+/// A stopped feed is stale if no replica continues it within this time. A feed stops about 2.5 s after its replica has lost the
+/// leader, so subscribers learn of an outage within 5 s, but not of an election.
+const REOPEN_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// The same for a new feed, which may have to wait for a whole election.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(4);
 /// A replica that stays behind the follower's cursor for longer than this is assumed to have a different history.
 const FEED_AHEAD_MS_MAX: u64 = 5_000;
 /// How often idle topics are checked for expiry, which also ends their share of the feed.
@@ -40,6 +45,7 @@ impl Hub {
                         () = hub.follow(partition) => {}
                         () = hub.readmit_watchers(partition) => {}
                     }
+                    hub.set_stale(partition, false);
                 }
             }));
         }
@@ -53,7 +59,10 @@ impl Hub {
         let mut throttle = Throttle::new(self.state_interval_ms);
         let mut eviction = tokio::time::interval(Duration::from_millis(EVICTION_PERIOD_MS));
         let (mut has_begun, mut ahead_since) = (false, None);
-        while !keys.is_empty() {
+        let mut stale_at = Some(Instant::now() + OPEN_TIMEOUT);
+        // A stale partition admits no topic, so it is followed even without one, until it returns.
+        while !keys.is_empty() || self.is_stale(partition) {
+            let is_stale = self.is_stale(partition);
             client.bring_filtered_home(&mut feed);
             let start = feed.position();
             // `next_erased` is cancel-safe.
@@ -68,10 +77,14 @@ impl Hub {
                     continue;
                 }
                 next = feed.next_erased(space) => next,
+                () = sleep_until_some(stale_at), if !is_stale => {
+                    self.set_stale(partition, true);
+                    continue;
+                }
             };
             match next {
                 Ok(slice) => {
-                    ahead_since = None;
+                    (ahead_since, stale_at) = (None, None);
                     if !std::mem::replace(&mut has_begun, true) {
                         self.restart(
                             partition,
@@ -79,6 +92,7 @@ impl Hub {
                         );
                     }
                     self.dispatch(partition, &slice).await;
+                    self.set_stale(partition, false);
                     let mut registry = self.registry(partition);
                     registry.advance(slice.upto_index);
                     registry.pending().for_each(|pace| throttle.schedule(pace));
@@ -95,6 +109,10 @@ impl Hub {
                     self.restart(partition, 0);
                     return tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
                 }
+            }
+            let now = Instant::now();
+            if now >= *stale_at.get_or_insert(now + REOPEN_TIMEOUT) {
+                self.set_stale(partition, true);
             }
             tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
             feed = client.follow_keys(partition, feed.position().filter(|_| has_begun), keys);
@@ -137,6 +155,13 @@ impl Hub {
         if !slice.batches.is_empty() && !self.spaces.is_empty() {
             tokio::task::yield_now().await;
         }
+    }
+}
+
+async fn sleep_until_some(at: Option<Instant>) {
+    match at {
+        Some(at) => tokio::time::sleep_until(at).await,
+        None => std::future::pending().await,
     }
 }
 

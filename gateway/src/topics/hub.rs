@@ -1,14 +1,14 @@
 //! The hub's state: each partition's subscribers, and the locks that coalesce their queries to the grid.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::time::Duration;
 
 use bytes::Bytes;
 use grid::{FeedKeys, GridError, KeyLease};
 use grid_core::{Cursor, PartitionId};
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncMutexGuard};
+use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncMutexGuard, watch};
 use uuid::Uuid;
 
 use super::outlet::Outlet;
@@ -43,6 +43,7 @@ pub struct Hub {
     pub(crate) takers: Mutex<TakerQueues>,
     pub(crate) rankings: Rankings,
     pub(crate) waiting_takes: AtomicUsize,
+    pub(super) stale_feeds: AtomicUsize,
     partitions: Vec<Partition>,
 }
 
@@ -55,6 +56,9 @@ pub struct Partition {
     query_lock: AsyncMutex<()>,
     /// Serialises replays that read the log.
     pub(super) reading_log: AsyncMutex<()>,
+    pub(super) is_stale: watch::Sender<bool>,
+    /// The number of subscribers when the feed last became stale.
+    pub(super) stale_subscribers: AtomicU64,
 }
 
 impl Hub {
@@ -71,6 +75,8 @@ impl Hub {
                 registry: Mutex::new(registry),
                 query_lock: AsyncMutex::new(()),
                 reading_log: AsyncMutex::new(()),
+                is_stale: watch::Sender::default(),
+                stale_subscribers: AtomicU64::new(0),
             }
         };
         Arc::new(Self {
@@ -84,6 +90,7 @@ impl Hub {
             takers: Mutex::default(),
             rankings: Rankings::default(),
             waiting_takes: AtomicUsize::new(0),
+            stale_feeds: AtomicUsize::new(0),
             partitions: grid.layout.iter().map(partition).collect(),
             source,
         })

@@ -18,6 +18,7 @@
 pub mod codec;
 mod delivery;
 mod follower;
+pub(crate) mod freshness;
 mod hub;
 mod outlet;
 pub mod past;

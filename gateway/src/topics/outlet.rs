@@ -17,6 +17,7 @@
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Buf, Bytes};
@@ -27,7 +28,7 @@ use parking_lot::Mutex;
 use processing_unit::Actor;
 use tokio::net::TcpStream;
 
-use super::subscription::{Delivery, DeliveryAction, IfSlow, Subscriptions};
+use super::subscription::{Delivery, DeliveryAction, IfSlow, RequestId, Subscriptions};
 use crate::protocol::topic::Topic;
 
 /// An empty queue with a larger capacity than this frees its buffer.
@@ -42,6 +43,8 @@ pub enum EndReason {
     SlowConsumer,
     /// The node's own feed has a gap, or a subscription must be authorised again; the client resumes from its cursor.
     Resync,
+    /// The gateway gets no updates for this client, which should try another one.
+    Stale,
     /// The session was revoked.
     Revoked,
 }
@@ -63,6 +66,8 @@ struct State {
 pub struct Outlet {
     state: Mutex<State>,
     waker: AtomicWaker,
+    /// A feed has become stale, and the connection's task has not handled that yet.
+    has_stale_feed: AtomicBool,
     queue_max: usize,
     /// The total of queued events over all connections, updated incrementally to avoid scanning the queues.
     waiting: Gauge,
@@ -97,6 +102,7 @@ impl Outlet {
                 viewer: Actor::NOBODY,
             }),
             waker: AtomicWaker::new(),
+            has_stale_feed: AtomicBool::new(false),
             queue_max,
             waiting,
             stream,
@@ -169,6 +175,26 @@ impl Outlet {
 
     pub fn ended(&self) -> Option<EndReason> {
         self.state.lock().ended
+    }
+
+    pub(super) fn report_stale_feed(&self) {
+        self.has_stale_feed.store(true, Ordering::SeqCst);
+        self.waker.wake();
+    }
+
+    /// See [`Subscriptions::stale`]. `None` unless a feed has become stale since the last call.
+    pub(crate) fn take_stale(
+        &self,
+        is_stale: impl Fn(Topic) -> bool,
+    ) -> Option<(Vec<(Topic, RequestId)>, bool)> {
+        // The load spares each request an atomic write.
+        let is_due = self.has_stale_feed.load(Ordering::SeqCst)
+            && self.has_stale_feed.swap(false, Ordering::SeqCst);
+        is_due.then(|| self.state.lock().subscriptions.stale(is_stale))
+    }
+
+    pub(crate) fn set_request_id(&self, topic: Topic, id: RequestId) {
+        self.state.lock().subscriptions.set_request_id(topic, id);
     }
 
     /// Registers the connection's task to be woken by the next event.
@@ -357,7 +383,7 @@ impl Drop for Outlet {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicI64, Ordering};
+    use std::sync::atomic::AtomicI64;
 
     use grid_core::PartitionId;
     use tokio::io::AsyncReadExt;

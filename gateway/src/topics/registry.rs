@@ -132,6 +132,17 @@ impl Registry {
         self.position = index;
     }
 
+    /// The connection of each subscription.
+    pub(super) fn outlets(&mut self) -> Vec<Arc<Outlet>> {
+        let streams = self.streams.values().map(|stream| &stream.subscribers);
+        let states = self.states.values_mut().map(|state| &*state.subscribers());
+        streams
+            .chain(states)
+            .flat_map(Subscribers::outlets)
+            .cloned()
+            .collect()
+    }
+
     /// Returns the cursor after which the subscriber gets every event. With `admitted_by_role`, the subscriber's own role grants access,
     /// so it need not be on the topic's staff.
     pub fn register(

@@ -37,11 +37,14 @@ pub(crate) enum Interruption {
     Dropped,
 }
 
-/// Both methods run under the lock of the partition's registry, in log order. They must not block.
+/// `notify` and `interrupt` run under the lock of the partition's registry, in log order. No method may block.
 pub(crate) trait Listener: Debug + Send + Sync {
     fn notify(&self, matched: &Matched<'_>);
 
     fn interrupt(&self, partition: PartitionId, cause: Interruption);
+
+    /// A feed has become stale, or is no longer stale.
+    fn freshness_changed(&self) {}
 }
 
 /// The listeners of one index, by the length of their prefix, the prefix, and their number.
@@ -118,6 +121,14 @@ impl SpaceListeners {
     pub(super) fn report_gap(&self, partition: PartitionId) {
         for indexes in self.spaces.read().values() {
             interrupt(indexes, partition, Interruption::Gap);
+        }
+    }
+
+    pub(super) fn report_freshness(&self) {
+        for ranges in self.spaces.read().values().flat_map(ByIndex::values) {
+            for (_, listener) in ranges.0.values() {
+                listener.freshness_changed();
+            }
         }
     }
 

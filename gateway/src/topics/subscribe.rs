@@ -5,6 +5,7 @@
 //! continue from there. No event is lost or duplicated.
 
 use std::net::IpAddr;
+use std::pin::pin;
 use std::sync::Arc;
 
 use async_recursion::async_recursion;
@@ -74,11 +75,15 @@ impl Hub {
         past: &ResumeRequest,
     ) -> Result<Opening, Failure> {
         let past = past.read(&self.grid, topic)?;
-        let _lease = self.follow_topic(topic).await?;
-        match topic {
-            Topic::Declared(units::TOPIC, _) => self.open_unit(subscriber, topic, past).await,
-            _ => self.source.open(self, subscriber, topic, past).await,
-        }
+        let opening = pin!(async {
+            let _lease = self.follow_topic(topic).await?;
+            match topic {
+                Topic::Declared(units::TOPIC, _) => self.open_unit(subscriber, topic, past).await,
+                _ => self.source.open(self, subscriber, topic, past).await,
+            }
+        });
+        self.unless_stale(self.grid.layout.partition_of(topic.id()), opening)
+            .await
     }
 
     /// The header of the first message. If the subscriber requested merged updates, it includes their actual rate at `pace`.

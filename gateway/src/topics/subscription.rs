@@ -66,7 +66,11 @@ enum Stage {
 struct Entry {
     topic: Topic,
     stage: Stage,
+    request_id: RequestId,
 }
+
+/// The `id` of a subscribe request, as JSON.
+pub(crate) type RequestId = Option<Box<str>>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DeliveryAction {
@@ -101,6 +105,7 @@ impl Subscriptions {
         let entry = Entry {
             topic,
             stage: Stage::Opening { held: Vec::new() },
+            request_id: None,
         };
         match self.position(topic) {
             Some(place) => self.entries[place] = entry,
@@ -144,6 +149,32 @@ impl Subscriptions {
             is_behind: false,
         };
         Some(due)
+    }
+
+    pub(crate) fn set_request_id(&mut self, topic: Topic, id: RequestId) {
+        if let Some(place) = self.position(topic) {
+            self.entries[place].request_id = id;
+        }
+    }
+
+    /// The open subscriptions that are stale, and whether the connection has any that is not. A watch of a space never counts as
+    /// stale, because it reports its own state.
+    pub(crate) fn stale(
+        &self,
+        is_stale: impl Fn(Topic) -> bool,
+    ) -> (Vec<(Topic, RequestId)>, bool) {
+        let (mut stale, mut has_others) = (Vec::new(), false);
+        for entry in &self.entries {
+            match entry.stage {
+                Stage::Live { .. } if is_stale(entry.topic) => {
+                    stale.push((entry.topic, entry.request_id.clone()))
+                }
+                // Its request fails.
+                Stage::Opening { .. } if is_stale(entry.topic) => {}
+                _ => has_others = true,
+            }
+        }
+        (stale, has_others)
     }
 
     pub(crate) fn detach(&mut self, topic: Topic) {

@@ -17,7 +17,7 @@ use tokio::sync::{Mutex as AsyncMutex, Notify};
 
 use super::spaces::{Interruption, Listener, Matched, Registration};
 
-/// New takers ask the leaders again after this long, because the feed of a node that is cut off is merely silent.
+/// New takers ask the leaders again after this long, because a stale feed is noticed only after some seconds.
 const SEARCH_PERIOD: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]

@@ -100,6 +100,10 @@ impl Listener for Backlog {
         self.push(matched.cursor, json.clone());
     }
 
+    fn freshness_changed(&self) {
+        self.changed.notify_one();
+    }
+
     fn interrupt(&self, partition: PartitionId, cause: Interruption) {
         if self.only.is_none_or(|only| only == partition) {
             self.contents

@@ -9,7 +9,8 @@
 //! needs no buffer and no frozen state, an entry never goes back to an older value, and one that moves within the index while the
 //! pages are read arrives as a change.
 //!
-//! A gap in a feed, an altered space and a full backlog all have one remedy: a new snapshot.
+//! A gap in a feed, an altered space and a full backlog all have one remedy: a new snapshot. A stale feed only clears `synced` until
+//! it continues; the other partitions' changes flow meanwhile.
 
 mod backlog;
 mod output;

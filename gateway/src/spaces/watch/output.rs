@@ -80,6 +80,8 @@ pub(super) struct Output<'a> {
     pub(super) head: String,
     pub(super) positions: Positions,
     pub(super) stage: Stage,
+    /// Whether a partition's feed is stale, so that the client's copy may be out of date.
+    pub(super) is_stale: bool,
     /// The next message's changes, joined by commas.
     pub(super) pending: Vec<u8>,
 }
@@ -129,8 +131,18 @@ impl Output<'_> {
         self.send_pending(reset).await;
     }
 
+    /// Reports that the watch is not in sync. The client keeps its copy and its cursor.
+    pub(super) async fn report_waiting(&mut self) {
+        self.stage = Stage::Snapshot;
+        self.pending.clear();
+        self.send_pending(false).await;
+    }
+
     async fn send_pending(&mut self, reset: bool) {
-        let (id, synced) = (self.topic.id(), self.stage == Stage::Synced);
+        let (id, synced) = (
+            self.topic.id(),
+            self.stage == Stage::Synced && !self.is_stale,
+        );
         let cursor = match self.stage {
             Stage::Reset | Stage::Snapshot => String::new(),
             Stage::Replay | Stage::Synced => format!(

@@ -1,6 +1,7 @@
 //! Runs one watch: its snapshot or replay, its changes, and its restarts.
 
 use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,7 +31,7 @@ use crate::topics::spaces::{Interruption, Listener};
 
 /// How often a quiet watch gets a newer cursor, so that it stays within the changes that the replicas have in memory.
 const PROGRESS_PERIOD: Duration = Duration::from_secs(5);
-/// The connection is closed after this many attempts in a row that did not get in sync.
+/// The connection is closed after this many attempts in a row that did not get in sync. Waiting for a stale feed does not count.
 const ATTEMPTS_MAX: u32 = 12;
 /// Each further attempt waits this much longer. The first pause also lets the other partitions finish an alteration.
 const RESTART_PAUSE: Duration = Duration::from_millis(250);
@@ -128,6 +129,7 @@ impl Watch {
                 head: self.head.clone(),
                 positions: Positions::new(),
                 stage: Stage::Reset,
+                is_stale: false,
                 pending: Vec::new(),
             };
             let Err(stopped) = self.attempt(shared, &mut output).await;
@@ -142,6 +144,13 @@ impl Watch {
                 Stopped::Closed(Closed::Full) => EndReason::SlowConsumer,
                 _ => EndReason::Resync,
             };
+            if shared.hub.is_any_stale(&self.partitions) {
+                output.report_waiting().await;
+                for &partition in &self.partitions {
+                    shared.hub.until_fresh(partition).await;
+                }
+                continue;
+            }
             attempts = if output.stage == Stage::Synced {
                 1
             } else {
@@ -199,6 +208,7 @@ impl Watch {
                 Box::pin(self.send_pages(shared, partition, &backlog, output)).await?;
             }
         }
+        output.is_stale = shared.hub.is_any_stale(&self.partitions);
         output.finish_sync().await;
         Err(Stopped::Closed(
             self.send_changes(shared, &backlog, output).await,
@@ -333,6 +343,8 @@ impl Watch {
                 reached = self.dispatched(shared);
                 progress_due = Instant::now() + PROGRESS_PERIOD;
             }
+            // Likewise, so that `synced` follows the changes of a feed that has returned.
+            let is_stale = shared.hub.is_any_stale(&self.partitions);
             let contents = backlog.take();
             shared
                 .metrics
@@ -340,6 +352,9 @@ impl Watch {
                 .increment(contents.changes.len() as u64);
             output.add_changes(contents.changes).await;
             let mut is_due = !output.pending.is_empty();
+            if contents.closed.is_none() {
+                is_due |= std::mem::replace(&mut output.is_stale, is_stale) != is_stale;
+            }
             for position in reached.into_values() {
                 is_due |= contents.closed.is_none() && output.advance(position);
             }
@@ -357,11 +372,14 @@ impl Watch {
 /// Follows the space in one partition, and waits until the feed includes every acknowledged write.
 async fn follow(shared: &Shared, space: &str, partition: PartitionId) -> Result<KeyLease, Failure> {
     let (grid, hub) = (&shared.grid, &shared.hub);
-    let lease = hub.follow_key(partition, feed_key(space)).await?;
-    hub.reach(
-        grid.position(partition, Read::Linearizable, grid.deadline())
-            .await?,
-    )
-    .await?;
-    Ok(lease)
+    let following = pin!(async {
+        let lease = hub.follow_key(partition, feed_key(space)).await?;
+        hub.reach(
+            grid.position(partition, Read::Linearizable, grid.deadline())
+                .await?,
+        )
+        .await?;
+        Ok(lease)
+    });
+    hub.unless_stale(partition, following).await
 }

@@ -24,8 +24,15 @@ pub(super) fn platform_subset(full: &str, current: &str) -> String {
         ]
         .map(str::to_owned),
     );
-    let payloads = ["subscribe", "unsubscribe", "resumed", "snapshot", "reply"]
-        .map(|name| format!("/components/messages/{name}/payload"));
+    let payloads = [
+        "subscribe",
+        "unsubscribe",
+        "resumed",
+        "snapshot",
+        "reply",
+        "error",
+    ]
+    .map(|name| format!("/components/messages/{name}/payload"));
     for payload in payloads.iter().map(String::as_str).chain([RESUME]) {
         let parts = [
             "oneOf",
