@@ -130,6 +130,8 @@ pub(super) enum AdminReply {
     /// The grid's feature level after the request.
     Followed(Result<u16, Rejection>),
     NotLeader(Option<NodeId>),
+    /// The change may still be committed. An older build cannot decode this, and retries as after a lost reply.
+    Unknown,
 }
 
 /// Translates an operator's request into a map command, and plans the moves that follow from it.
@@ -296,6 +298,7 @@ pub(super) async fn handle_admin_request(
             let command = MapCommand::Follow { rules };
             match execute_meta(components, &command, monotonic_now() + COMMIT_WAIT).await {
                 Ok(reply) => AdminReply::Followed(reply.map(|_| rules)),
+                Err(GridError::OutcomeUnknown) => AdminReply::Unknown,
                 Err(_) => AdminReply::NotLeader(None),
             }
         }
@@ -314,6 +317,7 @@ pub(super) async fn handle_admin_request(
             }
             match execute_meta(components, &command, monotonic_now() + COMMIT_WAIT).await {
                 Ok(reply) => AdminReply::Changed(reply.map(|epoch| MovePlan { epoch, moves })),
+                Err(GridError::OutcomeUnknown) => AdminReply::Unknown,
                 Err(_) => AdminReply::NotLeader(None),
             }
         }
@@ -358,7 +362,7 @@ impl NodeClient {
     /// background: see [`Self::membership`].
     ///
     /// # Errors
-    /// [`GridError::Unavailable`] if no quorum of the meta group responds in time, or [`GridError::OutcomeUnknown`] if the change
+    /// [`GridError::OutcomeUnknown`] if no quorum of the meta group responds in time, so that the change
     /// may still be committed. It is safe to retry. The inner result carries the grid's [`Rejection`].
     #[async_recursion]
     pub async fn change_members(
@@ -382,7 +386,7 @@ impl NodeClient {
     /// this call, any node can be rolled back to the older build. Afterwards none can.
     ///
     /// # Errors
-    /// [`GridError::Unavailable`] if no quorum of the meta group responds in time, or [`GridError::OutcomeUnknown`] if the change
+    /// [`GridError::OutcomeUnknown`] if no quorum of the meta group responds in time, so that the change
     /// may still be committed. It is safe to retry. The inner result may be [`Rejection::OlderNodes`].
     #[async_recursion]
     pub async fn raise_feature_level(
@@ -403,29 +407,38 @@ async fn call_meta_leader(
 ) -> Result<AdminReply, GridError> {
     let (mut attempt, mut doubt) = (0, Doubt::default());
     loop {
-        let leader = meta_leader(components, attempt);
-        // A leader whose commit times out replies `NotLeader` too, so no failed attempt proves anything.
-        if leader.is_some() && request.is_write() {
-            doubt.raise();
-        }
-        let reply = match leader {
+        let reply = match meta_leader(components, attempt) {
             Some(node) if node == components.node => {
-                Some(handle_admin_request(components, request.clone()).await)
+                handle_admin_request(components, request.clone()).await
             }
-            Some(node) => {
+            Some(node) if components.has_route(node) => {
                 let timeout = remaining(deadline).min(ATTEMPT_TIMEOUT);
                 components
                     .call(node, SERVICE_ADMIN, &request, timeout)
                     .await
+                    .unwrap_or(AdminReply::Unknown)
             }
-            None => None,
+            _ => AdminReply::NotLeader(None),
         };
         match reply {
-            Some(AdminReply::NotLeader(leader)) => components.note_leader(META, leader, 0),
-            Some(reply) => return Ok(reply),
-            None => components.note_leader(META, None, 0),
+            AdminReply::NotLeader(leader) => components.note_leader(META, leader, 0),
+            AdminReply::Unknown => {
+                if request.is_write() {
+                    doubt.raise();
+                }
+                components.note_leader(META, None, 0);
+            }
+            // The earlier attempt may be the reason for this rejection.
+            AdminReply::Changed(Err(_)) | AdminReply::Followed(Err(_)) if doubt.is_raised() => {
+                return Err(GridError::OutcomeUnknown);
+            }
+            reply => return Ok(reply),
         }
         if remaining(deadline).is_zero() {
+            // A leader of an older build replies `NotLeader` when its commit times out.
+            if request.is_write() {
+                doubt.raise();
+            }
             return Err(doubt.resolve(GridError::Unavailable));
         }
         attempt += 1;
