@@ -220,9 +220,16 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     #[must_use]
     pub fn replay(&self, partition: PartitionId, from: Cursor, reach: Reach) -> Feed<S> {
         let router = self.as_ref();
+        let hears_leader = || {
+            router
+                .replica(partition)
+                .is_some_and(|member| member.group.has_live_leader(|_| true))
+        };
         Feed::of(
             match router.nearest(partition, &[]) == Ok(Some(router.grid_view.node)) {
                 true => router.follow_at(partition, Some(from), reach.into()),
+                // The local replica is catching up. A replay has the changes of all keys, and would send its backlog a second time.
+                false if hears_leader() => Reader::unavailable(partition, Some(from)),
                 false => router.follow_remote(SERVICE_REPLAY, partition, Some(from), reach.into()),
             },
         )

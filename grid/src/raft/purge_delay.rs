@@ -1,7 +1,7 @@
 //! Keeps purged log entries readable for a grace period.
 //!
-//! openraft purges a log range when no replication stream is sending it. A late report that an old connection has closed can make
-//! openraft overlook a stream that has just restarted and still needs that range. So the log store frees entries later than
+//! openraft purges a log range when no replication stream is sending it. It has overlooked streams that had just restarted, which
+//! stops the group, and no test reproduces that race at will. So the log store frees entries later than
 //! openraft requests. If such an outdated stream outlasts the grace period, it reads no entries, `pacing` ends it, and its
 //! follower continues from the snapshot that openraft is sending.
 //!
