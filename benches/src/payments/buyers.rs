@@ -236,7 +236,7 @@ async fn serve(
         };
         let code = match error.downcast::<Failure>()? {
             Failure::Refused { code, .. } => code,
-            Failure::Unreachable(_) => "unreachable".to_owned(),
+            Failure::Unreachable(_) | Failure::Unanswered(_) => "unreachable".to_owned(),
             Failure::OutcomeUnknown(_) => "unavailable".to_owned(),
             other => return Err(other.into()),
         };

@@ -16,7 +16,7 @@ use crate::streams::STDERR;
 pub const EXIT_CODES: &str = "\
 Exit codes:
   0  success
-  1  a check failed, or the grid rejected the request
+  1  a check or a request failed
   2  invalid command line or configuration
   3  the grid is unreachable
   4  invalid input file; none of it was applied
@@ -24,7 +24,10 @@ Exit codes:
   6  the data directory is unusable (in use, or it belongs to another or a newer grid)
   7  a node shut itself down
   8  the node was removed from the grid; do not restart it
-  9  the outcome of a write is unknown; it may have been applied";
+With 1 and 3, the message says if a write may have been applied.";
+
+const MAY_BE_APPLIED: &str =
+    "the request may have been applied, so check its effect before you repeat it";
 
 /// A failure with its own exit code. The message says how to fix it.
 #[derive(Debug, thiserror::Error)]
@@ -41,8 +44,11 @@ pub enum Failure {
         message: String,
     },
     /// A write may have been applied. Holds the last error.
-    #[error("the request may have been applied, so check its effect before you repeat it: {0}")]
+    #[error("{MAY_BE_APPLIED}: {0}")]
     OutcomeUnknown(String),
+    /// A write may have been applied, and then no gateway answered.
+    #[error("{MAY_BE_APPLIED}: {0}")]
+    Unanswered(String),
     /// The command line or the configuration is invalid.
     #[error("{0}")]
     Usage(String),
@@ -85,7 +91,6 @@ pub struct ErrorReport {
 
 /// The exit code of a node that was removed from the grid.
 pub const NODE_REMOVED: u8 = 8;
-const OUTCOME_UNKNOWN: u8 = 9;
 
 impl Failure {
     /// A rejection with an API error code.
@@ -111,17 +116,24 @@ impl Failure {
         }
     }
 
+    pub(crate) fn is_outcome_unknown(&self) -> bool {
+        match self {
+            Self::OutcomeUnknown(_) | Self::Unanswered(_) => true,
+            Self::Remote(report) => report.outcome.is_some(),
+            _ => false,
+        }
+    }
+
     fn exit_code(&self) -> u8 {
         match self {
-            Self::Reported | Self::Refused { .. } => 1,
+            Self::Reported | Self::Refused { .. } | Self::OutcomeUnknown(_) => 1,
             Self::Usage(_) => 2,
-            Self::Unreachable(_) => 3,
+            Self::Unreachable(_) | Self::Unanswered(_) => 3,
             Self::BadInput(_) => 4,
             Self::Database(_) => 5,
             Self::DataDirectory(_) => 6,
             Self::NodeStopped(_) => 7,
             Self::NodeRemoved(_) => NODE_REMOVED,
-            Self::OutcomeUnknown(_) => OUTCOME_UNKNOWN,
             Self::Remote(report) => report.exit_code,
         }
     }
@@ -132,7 +144,7 @@ impl Failure {
             Self::Refused { code, .. } => code,
             Self::OutcomeUnknown(_) => "unavailable",
             Self::Usage(_) => "usage",
-            Self::Unreachable(_) => "unreachable",
+            Self::Unreachable(_) | Self::Unanswered(_) => "unreachable",
             Self::BadInput(_) => "bad_input",
             Self::Database(_) => "database",
             Self::DataDirectory(_) => "data_directory",
@@ -159,7 +171,9 @@ pub fn error_report(error: &anyhow::Error) -> ErrorReport {
         code: failure.map_or("failed", Failure::kind).to_owned(),
         message: format!("{error:#}"),
         exit_code: exit_code(error),
-        outcome: (exit_code(error) == OUTCOME_UNKNOWN).then(|| "unknown".to_owned()),
+        outcome: failure
+            .is_some_and(Failure::is_outcome_unknown)
+            .then(|| "unknown".to_owned()),
     }
 }
 

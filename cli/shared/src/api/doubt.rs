@@ -5,16 +5,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use crate::failure::Failure;
 
 /// Errors that the grid does not record under the idempotency key, so that they say nothing about other attempts.
-const UNRECORDED_CODES: [&str; 10] = [
+const UNRECORDED_CODES: [&str; 16] = [
+    "bad_request",
     "entity_suspended",
     "forbidden",
+    "index_needed",
     "internal",
+    "membership_refused",
     "memory_full",
+    "message_too_large",
     "overloaded",
     "quota_exceeded",
     "rate_limited",
+    "slow_down",
     "unauthenticated",
     "unavailable",
+    "waiting_room_required",
     "wrong_gateway",
 ];
 
@@ -45,14 +51,17 @@ impl Doubt {
     #[must_use]
     pub fn resolve(&self, error: anyhow::Error, key: Option<&str>) -> anyhow::Error {
         let is_true = match error.downcast_ref() {
-            Some(Failure::OutcomeUnknown(_)) => true,
             Some(Failure::Refused { code, .. }) => key.is_some() && is_recorded(code),
-            _ => false,
+            other => other.is_some_and(Failure::is_outcome_unknown),
         };
         if is_true || !self.is_raised() {
             return error;
         }
         let key = key.map(|key| format!("; the idempotency key is {key}"));
-        Failure::OutcomeUnknown(format!("{error:#}{}", key.unwrap_or_default())).into()
+        let text = format!("{error:#}{}", key.unwrap_or_default());
+        match error.downcast_ref() {
+            Some(Failure::Unreachable(_)) => Failure::Unanswered(text).into(),
+            _ => Failure::OutcomeUnknown(text).into(),
+        }
     }
 }

@@ -45,8 +45,8 @@ async fn an_unreachable_gateway_is_named_in_the_error() {
     assert!(error.to_string().contains(&address), "{error}");
 }
 
-/// The exit code of a command whose attempts get these statuses and bodies. Status 0 closes the connection without a response.
-async fn exit_code_after(responses: [(u16, &'static str); 2]) -> u8 {
+/// Whether a command ends in doubt if its attempts get these statuses and bodies. Status 0 closes the connection without a response.
+async fn is_unknown_after(responses: [(u16, &'static str); 2]) -> bool {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = format!("http://{}", listener.local_addr().expect("bound"));
     let api = Api::new(vec![address], Uuid::nil()).expect("a client");
@@ -72,7 +72,9 @@ async fn exit_code_after(responses: [(u16, &'static str); 2]) -> u8 {
         .await
         .expect_err("rejected");
     gateway.join().expect("all responses are sent");
-    crate::failure::exit_code(&error)
+    let report = crate::failure::error_report(&error);
+    assert_eq!(report.exit_code, 1);
+    report.outcome.is_some()
 }
 
 #[tokio::test]
@@ -85,12 +87,27 @@ async fn only_a_recorded_reply_ends_the_doubt_about_an_earlier_attempt() {
     let full = (507, r#"{"code":"memory_full"}"#);
     let taken = (409, r#"{"code":"seat_taken"}"#);
     for (responses, expected) in [
-        ([unknown, full], 9),
-        ([(0, ""), full], 9),
-        ([overloaded, (504, "")], 9),
-        ([overloaded, full], 1),
-        ([unknown, taken], 1),
+        ([unknown, full], true),
+        ([(0, ""), full], true),
+        ([overloaded, (504, "")], true),
+        ([overloaded, full], false),
+        ([unknown, taken], false),
     ] {
-        assert_eq!(exit_code_after(responses).await, expected, "{responses:?}");
+        assert_eq!(is_unknown_after(responses).await, expected, "{responses:?}");
     }
+}
+
+#[test]
+fn doubt_keeps_the_exit_code_of_an_unreachable_grid() {
+    let doubt = Doubt::default();
+    doubt.raise_if(true);
+    let error = doubt.resolve(
+        Failure::Unreachable("no gateway answers".to_owned()).into(),
+        None,
+    );
+    let report = crate::failure::error_report(&error);
+    assert_eq!(
+        (report.exit_code, report.outcome.as_deref()),
+        (3, Some("unknown"))
+    );
 }
