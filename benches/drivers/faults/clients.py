@@ -1,4 +1,4 @@
-"""The checkout's Python and JavaScript clients, with default settings. Each writes to the space and watches it."""
+"""Our Python, JavaScript and Rust clients, with default settings. Each writes to the space and watches it."""
 
 import asyncio
 import json
@@ -49,16 +49,14 @@ class PythonClient:
             write.finish(Outcome.REJECTED, str(error))
 
 
-class JavaScriptClient:
-    def __init__(self, urls: list[str], directory: Path) -> None:
-        self.view = View("JavaScript", "space", ("entry",))
-        self._command = ["node", str(directory / "client.js"), SPACE, *urls]
+class ClientProcess:
+    """A program that reads keys from its standard input, and reports outcomes and changes as lines of JSON."""
+
+    def __init__(self, language: str, command: list[str]) -> None:
+        self.view = View(language, "space", ("entry",))
+        self._command = command
         self._unanswered: dict[str, Write] = {}
         self._input: asyncio.StreamWriter | None = None
-        shutil.copytree(CHECKOUT / "client/npm", directory)
-        for source in [*CHECKOUT.glob("web/api/*.js"), Path(__file__).with_name("client.js")]:
-            shutil.copy(source, directory)
-        (directory / "node_modules").symlink_to(CHECKOUT / "target/lint/node_modules")
 
     async def run(self) -> None:
         pipe = asyncio.subprocess.PIPE
@@ -68,7 +66,7 @@ class JavaScriptClient:
         try:
             async for line in process.stdout:
                 self._receive(line)
-            raise Failed(f"the JavaScript client exited with code {await process.wait()}")
+            raise Failed(f"the {self.view.source} client exited with code {await process.wait()}")
         finally:
             if process.returncode is None:
                 process.kill()
@@ -86,3 +84,18 @@ class JavaScriptClient:
         assert self._input
         self._unanswered[write.item[1]] = write
         self._input.write(f"{write.item[1]}\n".encode())
+
+
+def javascript_client(urls: list[str], directory: Path) -> ClientProcess:
+    shutil.copytree(CHECKOUT / "client/npm", directory)
+    for source in [*CHECKOUT.glob("web/api/*.js"), Path(__file__).with_name("client.js")]:
+        shutil.copy(source, directory)
+    (directory / "node_modules").symlink_to(CHECKOUT / "target/lint/node_modules")
+    return ClientProcess("JavaScript", ["node", str(directory / "client.js"), SPACE, *urls])
+
+
+def rust_client(urls: list[str], binary: Path) -> ClientProcess:
+    program = binary.with_name("grid-load")
+    if not program.is_file():
+        raise Failed(f"there is no {program}: build it with `cargo build --release -p grid-cli -p benches`")
+    return ClientProcess("Rust", [str(program), "--json", "drill-client", SPACE, *urls])

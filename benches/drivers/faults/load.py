@@ -8,13 +8,14 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import count, cycle
 from math import inf
+from pathlib import Path
 from time import monotonic
 from typing import Any
 from uuid import uuid4
 
 from websockets.exceptions import WebSocketException
 
-from .clients import JavaScriptClient, PythonClient
+from .clients import ClientProcess, PythonClient, javascript_client, rust_client
 from .cluster import Cluster
 from .entities import AUCTION_LEADER, SEATS, SPACE, Entities, create_entities, stored_items
 from .gateway import Gateway
@@ -39,7 +40,7 @@ class Audit:
 
 
 class Load:
-    def __init__(self, cluster: Cluster, entities: Entities, writes_per_s: int) -> None:
+    def __init__(self, cluster: Cluster, entities: Entities, writes_per_s: int, binary: Path) -> None:
         self._cluster, self._entities, self.writes_per_s = cluster, entities, writes_per_s
         self._numbers, self._seats = count(1), iter(SEATS)
         self._is_writing = True
@@ -49,7 +50,11 @@ class Load:
         self._watchers = [watcher for gateway in gateways.values() for watcher in watchers_at(gateway, entities)]
         # The clients begin at the node that will fail.
         urls = [gateways[process].url for process in sorted(gateways, key=lambda process: process != AUCTION_LEADER)]
-        self.clients = (PythonClient(urls), JavaScriptClient(urls, cluster.directory / "javascript"))
+        self.clients = (
+            PythonClient(urls),
+            javascript_client(urls, cluster.directory / "javascript"),
+            rust_client(urls, binary),
+        )
         self.views = [watcher.view for watcher in self._watchers] + [client.view for client in self.clients]
 
     @asynccontextmanager
@@ -103,7 +108,7 @@ class Load:
         key = str(next(self._numbers))
         await self._post(gateway, ("entry", key), "/v1/space-writes", {"space": SPACE, "key": key, "value": 1})
 
-    async def _put_through(self, client: PythonClient | JavaScriptClient) -> None:
+    async def _put_through(self, client: PythonClient | ClientProcess) -> None:
         await client.send(self._begin(client.view.source, ("entry", str(next(self._numbers)))))
 
     async def _bid(self, gateway: Gateway) -> None:
@@ -182,10 +187,10 @@ class Load:
 
 
 @asynccontextmanager
-async def under_load(cluster: Cluster, writes_per_s: int) -> AsyncIterator[Load]:
-    """Starts the cluster and the load, and ends both."""
+async def under_load(cluster: Cluster, writes_per_s: int, binary: Path) -> AsyncIterator[Load]:
+    """Starts the cluster and the load, and ends both. The Rust client is in the `grid-load` beside `binary`."""
     async with cluster.running():
-        load = Load(cluster, await create_entities(cluster), writes_per_s)
+        load = Load(cluster, await create_entities(cluster), writes_per_s, binary)
         try:
             async with load.running():
                 yield load

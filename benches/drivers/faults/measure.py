@@ -66,7 +66,7 @@ async def run_row(cluster: Cluster, row: Row, limits: Limits, result: Result) ->
     async def terms() -> int:
         return sum((await cluster.replicas(OBSERVER, "term")).values())
 
-    async with under_load(cluster, row.writes_per_s or limits.writes_per_s) as load:
+    async with under_load(cluster, row.writes_per_s or limits.writes_per_s, cluster.binaries[OBSERVER]) as load:
         trial = Trial(cluster, load, limits, result.problems)
         probes = {process: Probe(gateway, limits.latency_s) for process, gateway in cluster.gateways.items()}
         terms_before = await terms()

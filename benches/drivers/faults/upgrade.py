@@ -108,7 +108,7 @@ class Drill:
 
 
 async def run_passes(cluster: Cluster, binaries: dict[str, Path]) -> list[str]:
-    async with under_load(cluster, WRITES_PER_S) as load:
+    async with under_load(cluster, WRITES_PER_S, binaries["new"]) as load:
         drill = Drill(cluster, load, binaries)
         for name, build in PASSES:
             for process in PROCESSES:

@@ -1,5 +1,6 @@
 //! Workloads that measure the cluster itself: failover, restarts, scaling, snapshots, recovery, overload and memory.
 
+pub(crate) mod drill_client;
 pub(crate) mod elastic;
 pub(crate) mod idle;
 pub(crate) mod kills;

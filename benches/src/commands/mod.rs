@@ -25,6 +25,7 @@ use uuid::Uuid;
 
 use crate::api::{Api, random_uuid};
 use crate::auctions::{bidding, lot_bidding};
+use crate::cluster::drill_client::{self, DrillClientArgs};
 use crate::cluster::idle;
 use crate::cluster::overload::{self, OverloadPlan};
 use crate::context::Context;
@@ -141,6 +142,8 @@ pub(crate) enum LoadCommand {
     Watchers(WatchersArgs),
     #[command(hide = true)]
     BareWriter(BareWriterArgs),
+    #[command(hide = true)]
+    DrillClient(DrillClientArgs),
 }
 
 /// `grid load onsale`
@@ -234,6 +237,7 @@ impl LoadCommand {
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Edits(_) | Self::Visitors(_) | Self::Units(_) | Self::Live(_) => 1,
             Self::Elastic(_) | Self::Sales(_) | Self::Ycsb(_) | Self::Payers => 1,
+            Self::DrillClient(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -246,11 +250,11 @@ impl LoadCommand {
 
 /// Runs the workload, checks the result and prints the report.
 pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Result<()> {
-    use LoadCommand::{BareWriter, Idle, Payers, Visitors, Watchers, Ycsb};
+    use LoadCommand::{BareWriter, DrillClient, Idle, Payers, Visitors, Watchers, Ycsb};
 
     let needs_apps = !matches!(
         command,
-        Idle(_) | Payers | Visitors(_) | Watchers(_) | BareWriter(_) | Ycsb(_)
+        Idle(_) | Payers | Visitors(_) | Watchers(_) | BareWriter(_) | DrillClient(_) | Ycsb(_)
     );
     let text = "this grid has no applications (--no-apps), and this workload needs them";
     if needs_apps && context.local_grid_lacks_apps() {
@@ -295,6 +299,7 @@ async fn dispatch(context: &Context, command: LoadCommand) -> anyhow::Result<()>
         LoadCommand::Storm(args) => watch::storm(context, args).await,
         LoadCommand::Edits(args) => edits::run(context, args).await,
         LoadCommand::Visitors(args) => visitors::run(args).await,
+        LoadCommand::DrillClient(args) => drill_client::run(args).await,
         LoadCommand::Payers => crate::payments::run_payers().await,
         LoadCommand::Watchers(args) => watch::watchers(args).await,
         LoadCommand::BareWriter(args) => watch::bare_writer(args),
