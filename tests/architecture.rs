@@ -400,6 +400,37 @@ fn the_embedded_pages_are_those_that_the_gateway_reads_from_their_folder() {
     }
 }
 
+#[test]
+fn imports_resolve_in_the_checkout_and_among_the_served_files() {
+    fn imports(script: &str) -> impl Iterator<Item = &str> {
+        script
+            .split('"')
+            .filter(|text| text.starts_with('.') && text.contains('/') && text.ends_with(".js"))
+    }
+    let served = gateway::WebFiles::embedded(&[web::FILES, app_web::FILES].concat());
+    let mut checked = 0;
+    for (path, script) in app_web::FILES
+        .iter()
+        .filter(|(path, _)| path.ends_with(".js"))
+    {
+        let (folder, name) = path.rsplit_once('/').expect("a folder");
+        for (written, flat) in imports(script).zip(imports(served.text(name))) {
+            let target = root().join("apps/web").join(folder).join(written);
+            assert!(
+                target.exists() || target.with_extension("d.ts").exists(),
+                "{path} imports {written}"
+            );
+            assert_eq!(
+                flat.strip_prefix("./"),
+                written.rsplit('/').next(),
+                "{path}"
+            );
+            checked += 1;
+        }
+    }
+    assert!(checked > 1_000, "only {checked} imports were found");
+}
+
 /// The most files of one crate that may import each other in a circle.
 const CIRCLE_FILES_MAX: usize = 9;
 

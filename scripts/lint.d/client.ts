@@ -1,8 +1,8 @@
 /** What spacegrid.d.ts declares is what spacegrid.js has, and what the gateway sends by its own descriptions. */
 import type { components, paths } from "described";
-import type { DeskNow, Wallets } from "../../web/api/calls.js";
-import type * as declared from "../../web/api/spacegrid.js";
-import type * as declaredSpaces from "../../web/api/spaces.js";
+import type { DeskNow, Wallets } from "../../client/npm/calls.js";
+import type * as declared from "../../client/npm/spacegrid.js";
+import type * as declaredSpaces from "../../client/npm/spaces.js";
 import * as written from "written";
 import * as writtenSpaces from "written-spaces";
 

@@ -1,5 +1,5 @@
 /** The account page: profile, login methods, active sessions and account deletion. */
-/** @import { OwnAccount } from "./calls.js" */
+/** @import { OwnAccount } from "../../../client/npm/calls.js" */
 import { askCode, deviceLabel } from "./accounts.js";
 import { withFreshLogin } from "./again.js";
 import { onNews } from "./bell.js";
@@ -7,12 +7,12 @@ import { offerConsent } from "./consent.js";
 import { attempt, filled, Mistake, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
 import { description, leave, logOutHere, rename } from "./identity.js";
 import { admitsMember } from "./members.js";
-import { t } from "./language.js";
-import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
+import { t } from "../common/language.js";
+import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "../common/page.js";
 import { hasPasskeys, makePasskey } from "./passkeys.js";
 import { dropPush } from "./push.js";
 import { drawSecondFactor, offerSecondFactor } from "./secondfactor.js";
-import { moment } from "./times.js";
+import { moment } from "../common/times.js";
 
 /** @type {OwnAccount} */
 let account;

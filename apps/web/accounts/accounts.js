@@ -1,12 +1,12 @@
 /** Account login: requests a one-time code, and logs in with that code or another credential. */
-/** @import { Entered } from "./calls.js" */
-/** @import { Identity } from "./spacegrid.js" */
+/** @import { Entered } from "../../../client/npm/calls.js" */
+/** @import { Identity } from "../../../client/npm/spacegrid.js" */
 import { becomeStranger, description, hasAccount, hasLogin, identity, renewingFetch, startAccount } from "./identity.js";
-import { language } from "./language.js";
+import { language } from "../common/language.js";
 import { withLoginSteps } from "./loginsteps.js";
-import { PageClient } from "./partial.js";
-import { bearer, Spacegrid, SpacegridError } from "./spacegrid.js";
-import { device, forgetTexts, store, stored } from "./storage.js";
+import { PageClient } from "../common/partial.js";
+import { bearer, Spacegrid, SpacegridError } from "../../../client/npm/spacegrid.js";
+import { device, forgetTexts, store, stored } from "../common/storage.js";
 
 /** Storage key of the device token. It survives a logout, and exempts this device from throttling caused by other people's login attempts. */
 const DEVICE_AS = "spacegrid.device";

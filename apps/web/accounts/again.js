@@ -1,9 +1,9 @@
 /** The reauthentication dialog. Changes that could lock the owner out of an account require a recent login. */
-/** @import { OwnAccount } from "./calls.js" */
+/** @import { OwnAccount } from "../../../client/npm/calls.js" */
 import { askCode, logIn } from "./accounts.js";
 import { attempt, filled, typedCode } from "./forms.js";
-import { t } from "./language.js";
-import { answerOf, at, codeOf, Said, say, show } from "./page.js";
+import { t } from "../common/language.js";
+import { answerOf, at, codeOf, Said, say, show } from "../common/page.js";
 import { hasPasskeys, provePasskey } from "./passkeys.js";
 
 /** Returns whether the user logged in. @param {OwnAccount} account */

@@ -1,8 +1,8 @@
 /** The notification bell on every page: the unread count, and toasts for notifications that arrive while the page is open. */
-/** @import { News, NewsCame } from "./calls.js" */
-/** @import { OwnHandlers, Spacegrid } from "./spacegrid.js" */
-import { make } from "./elements.js";
-import { t } from "./language.js";
+/** @import { News, NewsCame } from "../../../client/npm/calls.js" */
+/** @import { OwnHandlers, Spacegrid } from "../../../client/npm/spacegrid.js" */
+import { make } from "../common/elements.js";
+import { t } from "../common/language.js";
 
 /** The most toasts shown at once; the oldest is removed first. */
 const SHOWN_MAX = 2;

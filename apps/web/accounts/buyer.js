@@ -1,8 +1,8 @@
 /** The buyer's name and email fields at checkout, and the form that confirms a new email address with a code. */
-/** @import { Person } from "./calls.js" */
-import { language, t } from "./language.js";
+/** @import { Person } from "../../../client/npm/calls.js" */
+import { language, t } from "../common/language.js";
 import { rename } from "./identity.js";
-import { announce, at, failureText, grid, say, show } from "./page.js";
+import { announce, at, failureText, grid, say, show } from "../common/page.js";
 
 /** @returns {Promise<Person>} */
 export const readPerson = () => grid.call("person", {});

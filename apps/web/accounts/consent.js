@@ -1,11 +1,11 @@
 /** The account page's section that shows the user's consent to the processing of personal data, and asks for a newer version. */
-/** @import { Person } from "./calls.js" */
+/** @import { Person } from "../../../client/npm/calls.js" */
 /** @import { Terms } from "./loginsteps.js" */
 import { onSubmit } from "./forms.js";
-import { t } from "./language.js";
+import { t } from "../common/language.js";
 import { consentField } from "./loginsteps.js";
-import { at, grid, show } from "./page.js";
-import { moment } from "./times.js";
+import { at, grid, show } from "../common/page.js";
+import { moment } from "../common/times.js";
 
 /** @param {Person} person @param {Terms} [terms] */
 function draw({ consents }, terms) {

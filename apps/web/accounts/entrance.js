@@ -4,11 +4,11 @@
 import { askCode, logIn, logInAfresh } from "./accounts.js";
 import { attempt, filled, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
 import { comeBackTo, goBack, wayBack } from "./identity.js";
-import { t } from "./language.js";
+import { t } from "../common/language.js";
 import { consentField } from "./loginsteps.js";
-import { at, say, show } from "./page.js";
+import { at, say, show } from "../common/page.js";
 import { hasPasskeys, provePasskey } from "./passkeys.js";
-import { device, store, stored } from "./storage.js";
+import { device, store, stored } from "../common/storage.js";
 
 /** Key in local storage, not session storage: the login link opens a new tab, and a phone may discard this one while the user reads the email. */
 const ASKED_AS = "spacegrid.code-asked";

@@ -1,6 +1,6 @@
 /** Helpers for the account and transfer forms: validation, one action at a time with error display, and password visibility toggles. */
-import { t } from "./language.js";
-import { failureText, make, Said, say } from "./page.js";
+import { t } from "../common/language.js";
+import { failureText, make, Said, say } from "../common/page.js";
 
 /** A validation error in a field, with a message for the user. */
 export class Mistake extends Said {

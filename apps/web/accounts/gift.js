@@ -1,13 +1,13 @@
 /** The page that a transfer link opens: shows the offered ticket or money, and lets the recipient accept or decline. */
-/** @import { OfferedGift } from "./calls.js" */
-/** @import { EventDescription } from "./spacegrid.js" */
+/** @import { OfferedGift } from "../../../client/npm/calls.js" */
+/** @import { EventDescription } from "../../../client/npm/spacegrid.js" */
 import { attempt } from "./forms.js";
 import { goToLogin, goToRegister, hasLogin, isKnown, isPassing, offersAccounts } from "./identity.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { at, codeOf, failureText, grid, say, show, startPage } from "./page.js";
-import { eventSeatName, learnRows } from "./paying.js";
-import { when } from "./times.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
+import { at, codeOf, failureText, grid, say, show, startPage } from "../common/page.js";
+import { eventSeatName, learnRows } from "../payments/paying.js";
+import { when } from "../common/times.js";
 
 /** Interval and maximum number of polls for an accepted ticket to arrive. */
 const LOOK_PERIOD_MS = 500;

@@ -1,9 +1,9 @@
 /** The text and the link target of each notification. */
-/** @import { News } from "./calls.js" */
-/** @import { Spacegrid } from "./spacegrid.js" */
-import { catalogueAddress, invoiceAddress, lotAddress } from "./addresses.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
+/** @import { News } from "../../../client/npm/calls.js" */
+/** @import { Spacegrid } from "../../../client/npm/spacegrid.js" */
+import { catalogueAddress, invoiceAddress, lotAddress } from "../auctions/addresses.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
 
 /** @returns {Record<string, [text: string, page: string]>} */
 const kinds = () => ({

@@ -7,18 +7,18 @@
  * In both modes people may have an account of the house. Its login is kept on the device, for all tabs.
  */
 /**
- * @import { Identity, Login } from "./spacegrid.js"
+ * @import { Identity, Login } from "../../../client/npm/spacegrid.js"
  * @import { Tokens } from "./openid.js"
- * @import { Entered } from "./calls.js"
+ * @import { Entered } from "../../../client/npm/calls.js"
  * @typedef {{token: string, startsAt: number, endsAt: number, refreshToken: string | null, isOfProvider: boolean,
  *   name: string, isOfAccount?: boolean}} Session times by the own clock
  * @typedef {(what: "renewed" | "ending" | "ended" | "named", token: string) => void} SessionListener
  */
-import { bearer, Spacegrid, SpacegridError, trusted } from "./spacegrid.js";
+import { bearer, Spacegrid, SpacegridError, trusted } from "../../../client/npm/spacegrid.js";
 import { claimsOf, LoginFailed, OpenId } from "./openid.js";
-import { emptyPocket } from "./pocket.js";
+import { emptyPocket } from "../ticketing/shop/pocket.js";
 import { leaveNothing, successor } from "./renewal.js";
-import { device, forgetTexts, store, stored, tab } from "./storage.js";
+import { device, forgetTexts, store, stored, tab } from "../common/storage.js";
 
 const VISITOR_AS = "spacegrid.visitor";
 const SESSION_AS = "spacegrid.session";

@@ -3,16 +3,16 @@
  * they were given.
  */
 /** @import { Tokens } from "./openid.js" */
-/** @import { Login } from "./spacegrid.js" */
+/** @import { Login } from "../../../client/npm/spacegrid.js" */
 import { logInLinked } from "./accounts.js";
 import { offerAccounts } from "./entrance.js";
 import { attempt, filled, onSubmit } from "./forms.js";
 import { comeBackTo, description, goBack, isOwnToken, start, takeWish } from "./identity.js";
-import { t } from "./language.js";
+import { t } from "../common/language.js";
 import { LoginFailed, OpenId } from "./openid.js";
-import { at, codeOf, say, show, startPage } from "./page.js";
-import { PageClient } from "./partial.js";
-import { bearer, Spacegrid } from "./spacegrid.js";
+import { at, codeOf, say, show, startPage } from "../common/page.js";
+import { PageClient } from "../common/partial.js";
+import { bearer, Spacegrid } from "../../../client/npm/spacegrid.js";
 
 const message = at("login-message");
 const nobody = new PageClient();

@@ -1,11 +1,11 @@
 /** The steps that the gateway may demand after the first factor of a login: a second factor, or consent for a new account. */
-/** @import { Entered } from "./calls.js" */
+/** @import { Entered } from "../../../client/npm/calls.js" */
 /** @typedef {{version: string, url: string}} Terms */
 /** @typedef {{title: string, field: HTMLElement, read: () => object}} Step `read` returns the fields to add to the login */
 import { Mistake, onSubmit, typedCode } from "./forms.js";
-import { t } from "./language.js";
-import { answerOf, codeOf, make, Said } from "./page.js";
-import { SpacegridError } from "./spacegrid.js";
+import { t } from "../common/language.js";
+import { answerOf, codeOf, make, Said } from "../common/page.js";
+import { SpacegridError } from "../../../client/npm/spacegrid.js";
 
 /** An unticked checkbox with a link to the terms. `accepted` returns their version, and throws if it is not ticked. @param {Terms} terms */
 export function consentField({ version, url }) {

@@ -1,7 +1,7 @@
 /**
  * The fallback that account-only pages show to visitors without an account.
  */
-import { at, show } from "./elements.js";
+import { at, show } from "../common/elements.js";
 import { goToLogin, hasAccount, offersAccounts, onSession } from "./identity.js";
 
 /**

@@ -1,14 +1,14 @@
 /** The notifications page: the list, and the email and push preferences. */
-/** @import { News, Person, Subject } from "./calls.js" */
+/** @import { News, Person, Subject } from "../../../client/npm/calls.js" */
 import { haveRead, onNews } from "./bell.js";
 import { attempt } from "./forms.js";
 import { headline } from "./headlines.js";
 import { description } from "./identity.js";
 import { admitsMember } from "./members.js";
-import { t } from "./language.js";
-import { at, failureText, grid, make, onOld, say, sayForNow, show, startPage } from "./page.js";
+import { t } from "../common/language.js";
+import { at, failureText, grid, make, onOld, say, sayForNow, show, startPage } from "../common/page.js";
 import { hasPush, isPushOn, startWorker, turnPushOff, turnPushOn } from "./push.js";
-import { moment } from "./times.js";
+import { moment } from "../common/times.js";
 
 /** @type {[Subject, string][]} */
 const SUBJECTS = [

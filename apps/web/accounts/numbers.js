@@ -1,9 +1,9 @@
 /** Guest user IDs that the visitor used before they had an account. Purchases stay under those IDs, so each is queried with its own token. */
-/** @import { OwnAccount } from "./calls.js" */
+/** @import { OwnAccount } from "../../../client/npm/calls.js" */
 import { accountToken, hasAccount } from "./identity.js";
-import { grid } from "./page.js";
-import { PageClient } from "./partial.js";
-import { bearer } from "./spacegrid.js";
+import { grid } from "../common/page.js";
+import { PageClient } from "../common/partial.js";
+import { bearer } from "../../../client/npm/spacegrid.js";
 
 /** A token is renewed this long before it expires. */
 const TOKEN_MARGIN_MS = 30_000;

@@ -1,13 +1,13 @@
 /** The visitor's outgoing transfers: status, expiry and cancellation. */
-/** @import { OwnGift } from "./calls.js" */
-/** @import { Spacegrid } from "./spacegrid.js" */
+/** @import { OwnGift } from "../../../client/npm/calls.js" */
+/** @import { Spacegrid } from "../../../client/npm/spacegrid.js" */
 /** @typedef {{client: Spacegrid, gift: OwnGift}} Offer */
 import { attempt } from "./forms.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { at, make, sayForNow, show } from "./page.js";
-import { eventSeatName, learnRows } from "./paying.js";
-import { when } from "./times.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
+import { at, make, sayForNow, show } from "../common/page.js";
+import { eventSeatName, learnRows } from "../payments/paying.js";
+import { when } from "../common/times.js";
 import { showLink } from "./transfer.js";
 
 /** Only this many of the newest finished transfers are shown. */

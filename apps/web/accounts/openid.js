@@ -6,15 +6,15 @@
  * provider itself over its own connection, and the gateway checks each one that it is shown.
  */
 /**
- * @import { Provider } from "./spacegrid.js"
+ * @import { Provider } from "../../../client/npm/spacegrid.js"
  * @typedef {{issuer: string, authorization_endpoint: string, token_endpoint: string, end_session_endpoint?: string}} Discovered
  * @typedef {{access_token: string, id_token?: string, refresh_token?: string, expires_in?: number}} Tokens
  * @typedef {{iss?: string, aud?: string | string[], sub?: string, iat?: number, exp?: number, nonce?: string,
  *   name?: string, preferred_username?: string, roles?: string[]}} Claims
  */
 
-import { t } from "./language.js";
-import { store, stored, tab } from "./storage.js";
+import { t } from "../common/language.js";
+import { store, stored, tab } from "../common/storage.js";
 
 /** Between leaving for the provider and coming back, in this tab only. */
 const ATTEMPT_AS = "spacegrid.login-attempt";

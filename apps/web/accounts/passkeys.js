@@ -1,8 +1,8 @@
 /** Passkeys (WebAuthn): registration and authentication in the browser. The gateway verifies the responses. */
-/** @import { OwnAccount } from "./calls.js" */
-import { t } from "./language.js";
+/** @import { OwnAccount } from "../../../client/npm/calls.js" */
+import { t } from "../common/language.js";
 import { base64Url, bytesOf } from "./openid.js";
-import { grid, Said } from "./page.js";
+import { grid, Said } from "../common/page.js";
 
 /** ES256, EdDSA and RS256, as COSE numbers them. An authenticator takes the first that it has, and browsers support ES256 best. */
 const ALGORITHMS = [-7, -8, -257];

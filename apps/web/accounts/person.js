@@ -1,14 +1,14 @@
 /** The profile page: personal details, consent, email preferences, and data export and deletion. */
-/** @import { OwnRequest, Person, Subject } from "./calls.js" */
-import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
+/** @import { OwnRequest, Person, Subject } from "../../../client/npm/calls.js" */
+import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "../common/page.js";
 import { hasAccount, isByLink, isKnown, offersAccounts, rename } from "./identity.js";
-import { language, t } from "./language.js";
+import { language, t } from "../common/language.js";
 import { earlierNumbers } from "./numbers.js";
-import { emptyPocket } from "./pocket.js";
+import { emptyPocket } from "../ticketing/shop/pocket.js";
 import { keepBuyer, offerCode, readPerson, showBuyer } from "./buyer.js";
-import { forgetTexts } from "./storage.js";
-import { Thread } from "./thread.js";
-import { when } from "./times.js";
+import { forgetTexts } from "../common/storage.js";
+import { Thread } from "../desk/thread.js";
+import { when } from "../common/times.js";
 
 const NEWS = "news";
 const LIST_LIMIT = 1_000;

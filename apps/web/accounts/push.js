@@ -1,7 +1,7 @@
 /** Turns push notifications on and off for this device. notify.js displays them. */
-import { t } from "./language.js";
+import { t } from "../common/language.js";
 import { base64Url, bytesOf } from "./openid.js";
-import { codeOf, grid, Said } from "./page.js";
+import { codeOf, grid, Said } from "../common/page.js";
 
 /** The service worker's scope. It contains no pages, so the worker controls none. */
 const SCOPE = "/web/";

@@ -9,7 +9,7 @@
  * @import { Session } from "./identity.js"
  * @typedef {{name: string, start: string, sealed: string}} Left a stored entry: lookup name, IV and ciphertext, all in base64
  */
-import { device, store, stored } from "./storage.js";
+import { device, store, stored } from "../common/storage.js";
 
 /** Name of the Web Lock that a tab holds during a refresh. */
 const TURN = "spacegrid.renewal";

@@ -1,11 +1,11 @@
 /** The account page's section for the authenticator app and the recovery codes. */
-/** @import { OwnAccount, RecoveryCodes, TotpEnrolment } from "./calls.js" */
+/** @import { OwnAccount, RecoveryCodes, TotpEnrolment } from "../../../client/npm/calls.js" */
 import { withFreshLogin } from "./again.js";
-import { save } from "./download.js";
+import { save } from "../common/download.js";
 import { attempt, onSubmit, typedCode } from "./forms.js";
 import { isStillLoggedIn } from "./identity.js";
-import { t } from "./language.js";
-import { at, grid, make, say, sayForNow, show } from "./page.js";
+import { t } from "../common/language.js";
+import { at, grid, make, say, sayForNow, show } from "../common/page.js";
 
 /** @type {OwnAccount} */
 let account;

@@ -1,10 +1,10 @@
 /** The page where managers grant and revoke the roles of accounts. */
-/** @import { StaffMember as Member } from "./calls.js" */
+/** @import { StaffMember as Member } from "../../../client/npm/calls.js" */
 import { filled, Mistake, onSubmit } from "./forms.js";
-import { transfer } from "./hosttransfer.js";
+import { transfer } from "../common/hosttransfer.js";
 import { actAs, hasRole, isKnown } from "./identity.js";
-import { t } from "./language.js";
-import { at, codeOf, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
+import { t } from "../common/language.js";
+import { at, codeOf, failureText, grid, make, say, sayForNow, show, startPage } from "../common/page.js";
 
 const ROLES = [
   ["host", t("Organiser"), t("Creates events and auctions, and manages their own.")],

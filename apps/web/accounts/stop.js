@@ -1,7 +1,7 @@
 /** The page behind the unsubscribe link in emails. It needs no login. */
-import { t } from "./language.js";
-import { errorOf } from "./spacegrid.js";
-import { at, codeOf, failureText, say, show, startPage } from "./page.js";
+import { t } from "../common/language.js";
+import { errorOf } from "../../../client/npm/spacegrid.js";
+import { at, codeOf, failureText, say, show, startPage } from "../common/page.js";
 
 async function stop() {
   at("stop").disabled = true;

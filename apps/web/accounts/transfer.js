@@ -1,6 +1,6 @@
 /** The dialog that transfers a ticket or money: to an email address, by a link or QR code, or to a user ID. */
-/** @import { OwnGift, Money } from "./calls.js" */
-/** @import { Spacegrid } from "./spacegrid.js" */
+/** @import { OwnGift, Money } from "../../../client/npm/calls.js" */
+/** @import { Spacegrid } from "../../../client/npm/spacegrid.js" */
 /**
  * @typedef {object} Thing
  * @property {Spacegrid} client authenticated as the owner
@@ -10,10 +10,10 @@
  * @property {(text: string) => void} onDone
  */
 import { attempt, filled, isMail, Mistake, onSubmit } from "./forms.js";
-import { language, t } from "./language.js";
-import { announce, grid, make } from "./page.js";
-import { isNumber } from "./paying.js";
-import { when } from "./times.js";
+import { language, t } from "../common/language.js";
+import { announce, grid, make } from "../common/page.js";
+import { isNumber } from "../payments/paying.js";
+import { when } from "../common/times.js";
 
 const NOTE_CHARS_MAX = 100;
 

@@ -1,10 +1,10 @@
 /** The user controls in the header (name, login, logout), and the login prompts for actions that need an identity. */
-import { grid } from "./client.js";
-import { at, say, show } from "./elements.js";
+import { grid } from "../common/client.js";
+import { at, say, show } from "../common/elements.js";
 import { description, forget, goToLogin, hasAccount, hasLogin, isByLink, isKnown, isPassing, isStillLoggedIn, leave, logOut, offersAccounts, onSession, rename, rise, visitorName } from "./identity.js";
-import { t } from "./language.js";
-import { codeOf, failureText } from "./refusals.js";
-import { forgetTexts } from "./storage.js";
+import { t } from "../common/language.js";
+import { codeOf, failureText } from "../common/refusals.js";
+import { forgetTexts } from "../common/storage.js";
 
 /** Whether the visitor is anonymous, so that the header shows only "Log in". */
 async function isStranger() {

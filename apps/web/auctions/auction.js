@@ -3,17 +3,17 @@
  * The bids' history is read once over HTTP and goes on with the events; it also tells whose bid leads.
  */
 /**
- * @import { Auction, AuctionEvents, Bid, Item, Message, OwnBid, Page } from "./spacegrid.js"
+ * @import { Auction, AuctionEvents, Bid, Item, Message, OwnBid, Page } from "../../../client/npm/spacegrid.js"
  * @typedef {Omit<Bid, "number">} KnownBid
  */
-import { locale, t } from "./language.js";
-import { askAddress } from "./about.js";
+import { locale, t } from "../common/language.js";
+import { askAddress } from "../desk/about.js";
 import { offerInvoice } from "./auctioninvoice.js";
-import { announce, answerOf, at, Countdown, duration, failureText, grid, idInAddress, make, onOld, say, setTitle, show, spokenDuration, startPage } from "./page.js";
-import { goToLogin, hasLogin, isKnown, offersAccounts } from "./identity.js";
-import { BidTooLow } from "./spacegrid.js";
-import { digitsOf, estimateText, inField, minorOf, quickBids, show as money, typed, withoutSign } from "./money.js";
-import { clockTime, exactly, moment, when } from "./times.js";
+import { announce, answerOf, at, Countdown, duration, failureText, grid, idInAddress, make, onOld, say, setTitle, show, spokenDuration, startPage } from "../common/page.js";
+import { goToLogin, hasLogin, isKnown, offersAccounts } from "../accounts/identity.js";
+import { BidTooLow } from "../../../client/npm/spacegrid.js";
+import { digitsOf, estimateText, inField, minorOf, quickBids, show as money, typed, withoutSign } from "../common/money.js";
+import { clockTime, exactly, moment, when } from "../common/times.js";
 import { isWatched, watchLot } from "./watchlist.js";
 
 const HISTORY_SHOWN_MAX = 50;

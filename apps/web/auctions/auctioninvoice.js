@@ -1,12 +1,12 @@
 /** The invoice of a sold single auction: the host can issue it, and the winner gets a link to it. */
-/** @import { OwnSale } from "./calls.js" */
+/** @import { OwnSale } from "../../../client/npm/calls.js" */
 import { invoiceAddress, sellingAddress } from "./addresses.js";
-import { percentField } from "./fields.js";
+import { percentField } from "../common/fields.js";
 import { issuerFields, paymentPeriodField } from "./issuerfields.js";
-import { t } from "./language.js";
-import { at, codeOf, failureText, grid, say, show, watchOwn } from "./page.js";
-import { askFirst } from "./question.js";
-import { rereading } from "./rereading.js";
+import { t } from "../common/language.js";
+import { at, codeOf, failureText, grid, say, show, watchOwn } from "../common/page.js";
+import { askFirst } from "../common/question.js";
+import { rereading } from "../common/rereading.js";
 
 /** @param {string} auctionId */
 function askInvoice(auctionId) {

@@ -1,8 +1,8 @@
 /** The rules of bidding that a lot's page and the lists share. */
-/** @import { LotBidTaken, LotNow, Money, NewLot, OwnSale } from "./calls.js" */
-import { t } from "./language.js";
-import { digitsOf, minorOf, show as money, toText } from "./money.js";
-import { grid } from "./page.js";
+/** @import { LotBidTaken, LotNow, Money, NewLot, OwnSale } from "../../../client/npm/calls.js" */
+import { t } from "../common/language.js";
+import { digitsOf, minorOf, show as money, toText } from "../common/money.js";
+import { grid } from "../common/page.js";
 
 /** A bid of this many times the minimum and the estimate may have a misplaced zero or comma. */
 const FAR_ABOVE_TIMES = 5n;

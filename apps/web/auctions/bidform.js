@@ -1,15 +1,15 @@
 /** The form that places or withdraws a bid on a lot, with its total cost and its confirmation step. */
-/** @import { LotCost, LotNow, Money, NewLot } from "./calls.js" */
+/** @import { LotCost, LotNow, Money, NewLot } from "../../../client/npm/calls.js" */
 /** @import { LiveSale } from "./livesale.js" */
 /** @import { PaddleCard } from "./paddle.js" */
 import { bidResultText, leastBid, minor, placeBid, typoWarning } from "./bidding.js";
 import { costTable } from "./costtable.js";
-import { attempt, Mistake, onSubmit } from "./forms.js";
-import { t } from "./language.js";
-import { digitsOf, inField, show as money, typed, withoutSign } from "./money.js";
+import { attempt, Mistake, onSubmit } from "../accounts/forms.js";
+import { t } from "../common/language.js";
+import { digitsOf, inField, show as money, typed, withoutSign } from "../common/money.js";
 import { paddleWords } from "./paddlewords.js";
-import { answerOf, at, failureText, grid, make, say, show } from "./page.js";
-import { store, stored, tab } from "./storage.js";
+import { answerOf, at, failureText, grid, make, say, show } from "../common/page.js";
+import { store, stored, tab } from "../common/storage.js";
 
 const TYPING_PAUSE_MS = 200;
 /** In a lot's last hour, bidders cannot withdraw a timed bid, and get a mark for withdrawing a silent one. */

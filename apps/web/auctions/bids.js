@@ -1,8 +1,8 @@
 /** The page of the visitor's bids, watched lots and invoices. */
-import { offerArchived } from "./archived.js";
-import { goToLogin, isKnown } from "./identity.js";
+import { offerArchived } from "../common/archived.js";
+import { goToLogin, isKnown } from "../accounts/identity.js";
 import { OwnSales } from "./ownsales.js";
-import { at, failureText, say, show, startPage } from "./page.js";
+import { at, failureText, say, show, startPage } from "../common/page.js";
 import { OwnBids } from "./standings.js";
 
 /** Each running auction and each open sale needs a subscription, and a connection allows 256. */

@@ -1,12 +1,12 @@
 /** Cards of single auctions and of whole sales. */
-/** @import { SaleHead } from "./calls.js" */
-/** @import { Auction } from "./spacegrid.js" */
+/** @import { SaleHead } from "../../../client/npm/calls.js" */
+/** @import { Auction } from "../../../client/npm/spacegrid.js" */
 import { catalogueAddress } from "./addresses.js";
-import { t } from "./language.js";
-import { estimateText, show as money } from "./money.js";
-import { grid, make } from "./page.js";
-import { photo } from "./photos.js";
-import { moment } from "./times.js";
+import { t } from "../common/language.js";
+import { estimateText, show as money } from "../common/money.js";
+import { grid, make } from "../common/page.js";
+import { photo } from "../common/photos.js";
+import { moment } from "../common/times.js";
 
 /** @param {string} text @param {string} kind */
 export const badge = (text, kind) => make("span", { class: `badge ${kind}` }, text);

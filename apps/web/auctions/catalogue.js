@@ -1,16 +1,16 @@
 /** The page of a sale: its catalogue, or with `?lot=` one lot. Going between them keeps the subscription. */
 import { ringAddress } from "./addresses.js";
 import { saleFacts, saleStand } from "./cards.js";
-import { refill } from "./elements.js";
-import { isKnown } from "./identity.js";
-import { t } from "./language.js";
+import { refill } from "../common/elements.js";
+import { isKnown } from "../accounts/identity.js";
+import { t } from "../common/language.js";
 import { LiveSale } from "./livesale.js";
 import { LotList } from "./lotlist.js";
 import { ringsOf } from "./lots.js";
 import { LotView } from "./lotview.js";
 import { PaddleCard } from "./paddle.js";
-import { at, codeOf, failureText, idInAddress, make, onOld, say, sayForNow, setTitle, show, startPage, watchOwn } from "./page.js";
-import { asked, followLinks } from "./paging.js";
+import { at, codeOf, failureText, idInAddress, make, onOld, say, sayForNow, setTitle, show, startPage, watchOwn } from "../common/page.js";
+import { asked, followLinks } from "../common/paging.js";
 import { showTerms } from "./saleterms.js";
 
 /** Whether a read failed because the connection was lost, which the banner already reports. */

@@ -1,9 +1,9 @@
 /** The total cost of a lot at a hammer price, part by part. */
-/** @import { LotCost, Money } from "./calls.js" */
+/** @import { LotCost, Money } from "../../../client/npm/calls.js" */
 import { isNothing, percentText } from "./costs.js";
-import { make } from "./elements.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
+import { make } from "../common/elements.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
 
 /** @param {string} name @param {Money} amount */
 const line = (name, amount, kind = "") => make("div", { class: kind }, make("dt", {}, name), make("dd", {}, money(amount)));

@@ -1,8 +1,8 @@
 /** The parts that invoices, credit notes and sellers' statements share. */
-/** @import { BankAccount, InvoiceState, Money, Party, PaymentMethod } from "./calls.js" */
-import { make } from "./elements.js";
-import { t } from "./language.js";
-import { less, sum } from "./money.js";
+/** @import { BankAccount, InvoiceState, Money, Party, PaymentMethod } from "../../../client/npm/calls.js" */
+import { make } from "../common/elements.js";
+import { t } from "../common/language.js";
+import { less, sum } from "../common/money.js";
 
 /** @type {Record<InvoiceState, [kind: string, text: string]>} */
 export const INVOICE_STATES = { open: ["bad", t("Unpaid")], paid: ["good", t("Paid")], credited: ["muted", t("Cancelled by credit note")], credit_note: ["muted", t("Credit note")] };

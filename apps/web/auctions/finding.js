@@ -1,13 +1,13 @@
 /** The search page for lots and single auctions. Its address holds the whole query. */
-/** @import { FoundLots, SaleList } from "./calls.js" */
-/** @import { Auction, Page } from "./spacegrid.js" */
+/** @import { FoundLots, SaleList } from "../../../client/npm/calls.js" */
+/** @import { Auction, Page } from "../../../client/npm/spacegrid.js" */
 import { auctionCard, saleCard } from "./cards.js";
-import { refill } from "./elements.js";
-import { t } from "./language.js";
+import { refill } from "../common/elements.js";
+import { t } from "../common/language.js";
 import { LotCards } from "./lots.js";
-import { typed } from "./money.js";
-import { at, failureText, grid, make, Said, say, show, startPage } from "./page.js";
-import { addressWith, asked, followLinks, pageAsked, showGroups, showPages } from "./paging.js";
+import { typed } from "../common/money.js";
+import { at, failureText, grid, make, Said, say, show, startPage } from "../common/page.js";
+import { addressWith, asked, followLinks, pageAsked, showGroups, showPages } from "../common/paging.js";
 import { offerBids } from "./quickbid.js";
 
 const LOTS_A_PAGE = 24;

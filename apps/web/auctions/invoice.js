@@ -1,20 +1,20 @@
 /** The page of an invoice or a credit note, where its buyer pays it or has it corrected. */
-/** @import { Balance, Invoice, InvoicePage, InvoicePayment, OwnSale, Posted } from "./calls.js" */
-import { askAddress } from "./about.js";
+/** @import { Balance, Invoice, InvoicePage, InvoicePayment, OwnSale, Posted } from "../../../client/npm/calls.js" */
+import { askAddress } from "../desk/about.js";
 import { catalogueAddress, invoiceAddress, sellingAddress } from "./addresses.js";
 import { INVOICE_STATES } from "./documents.js";
-import { refill } from "./elements.js";
-import { attempt } from "./forms.js";
+import { refill } from "../common/elements.js";
+import { attempt } from "../accounts/forms.js";
 import { askCorrection } from "./invoicecorrection.js";
 import { handoverText, sheetParts } from "./invoicedocument.js";
-import { t } from "./language.js";
-import { isBelow, less, show as money, sum } from "./money.js";
-import { ask, sayProblem, startOwnPage, withRole } from "./ownpage.js";
-import { at, codeOf, grid, idInAddress, Said, say, setTitle, show, watchOwn } from "./page.js";
-import { payAt } from "./paying.js";
-import { rereading } from "./rereading.js";
+import { t } from "../common/language.js";
+import { isBelow, less, show as money, sum } from "../common/money.js";
+import { ask, sayProblem, startOwnPage, withRole } from "../common/ownpage.js";
+import { at, codeOf, grid, idInAddress, Said, say, setTitle, show, watchOwn } from "../common/page.js";
+import { payAt } from "../payments/paying.js";
+import { rereading } from "../common/rereading.js";
 import { row } from "./standings.js";
-import { day, when } from "./times.js";
+import { day, when } from "../common/times.js";
 
 const READ_PAUSE_MS = 200;
 /** @type {Record<InvoicePayment, ["info" | "error", string]>} */

@@ -1,8 +1,8 @@
 /** The dialog that replaces an invoice, for its buyer and for the staff. */
-/** @import { InvoicePage } from "./calls.js" */
-import { BillingFields, HandoverChoice } from "./billing.js";
-import { t } from "./language.js";
-import { askFirst } from "./question.js";
+/** @import { InvoicePage } from "../../../client/npm/calls.js" */
+import { BillingFields, HandoverChoice } from "../payments/billing.js";
+import { t } from "../common/language.js";
+import { askFirst } from "../common/question.js";
 
 /** @param {InvoicePage} page @param {(path: string, body: object) => Promise<unknown>} send */
 export function askCorrection({ invoice, billing: party, is_single: isSingle }, send) {

@@ -1,15 +1,15 @@
 /** An invoice or a credit note as a document, on a screen and on paper. */
 /**
- * @import { CreditReason, Invoice, InvoicePage, InvoiceSeller, LotCost, Money, PaidWith } from "./calls.js"
+ * @import { CreditReason, Invoice, InvoicePage, InvoiceSeller, LotCost, Money, PaidWith } from "../../../client/npm/calls.js"
  * @import { CostPart, TaxDisplay } from "./invoicetaxes.js"
  */
 import { isNothing, percentText } from "./costs.js";
 import { bankPairs, documentTable, negated, pair, partyPart, PAYMENT_METHODS, total } from "./documents.js";
-import { make } from "./elements.js";
+import { make } from "../common/elements.js";
 import { sumOf, taxDisplayOf } from "./invoicetaxes.js";
-import { t } from "./language.js";
-import { less, show as money, sum } from "./money.js";
-import { day } from "./times.js";
+import { t } from "../common/language.js";
+import { less, show as money, sum } from "../common/money.js";
+import { day } from "../common/times.js";
 
 /** @type {Record<CreditReason, string>} */
 const REASONS = {

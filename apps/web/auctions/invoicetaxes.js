@@ -1,6 +1,6 @@
 /** How an invoice shows its tax. Letters link the amounts of its lines to their rates. */
 /**
- * @import { Exemption, Invoice, LotCost, MarginGoods, Money, TaxedAmount } from "./calls.js"
+ * @import { Exemption, Invoice, LotCost, MarginGoods, Money, TaxedAmount } from "../../../client/npm/calls.js"
  * @typedef {"hammer" | "premium" | "shipping" | "total"} CostPart
  * @typedef {object} TaxDisplay
  * @property {(cost: LotCost, part: CostPart) => string} amountText
@@ -13,8 +13,8 @@
  */
 import { isNothing, percentText } from "./costs.js";
 import { documentTable, pair, total } from "./documents.js";
-import { t } from "./language.js";
-import { less, show as money } from "./money.js";
+import { t } from "../common/language.js";
+import { less, show as money } from "../common/money.js";
 
 /** The wording of article 226 (14) of the EU VAT directive. @type {Record<MarginGoods, string>} */
 export const MARGIN_SCHEMES = {

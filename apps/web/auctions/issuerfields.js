@@ -1,10 +1,10 @@
 /** The fields for the issuer of invoices and for the payment period. */
-/** @import { Party } from "./calls.js" */
-import { BillingFields } from "./billing.js";
-import { wholeField } from "./fields.js";
-import { Mistake } from "./forms.js";
-import { t } from "./language.js";
-import { make } from "./page.js";
+/** @import { Party } from "../../../client/npm/calls.js" */
+import { BillingFields } from "../payments/billing.js";
+import { wholeField } from "../common/fields.js";
+import { Mistake } from "../accounts/forms.js";
+import { t } from "../common/language.js";
+import { make } from "../common/page.js";
 
 export const DAY_S = 86_400;
 

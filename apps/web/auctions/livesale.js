@@ -1,7 +1,7 @@
 /** The live state of a sale, through one subscription for all its lots, with the visitor's paddle and bids. */
 /**
- * @import { LotNow, OwnLot, OwnSale, RingNotices, SaleHead } from "./calls.js"
- * @import { SaleEvents } from "./spacegrid.js"
+ * @import { LotNow, OwnLot, OwnSale, RingNotices, SaleHead } from "../../../client/npm/calls.js"
+ * @import { SaleEvents } from "../../../client/npm/spacegrid.js"
  * @typedef {SaleEvents["lot_step"]} Step
  * @typedef {object} Hearer
  * @property {() => void} [onUnknown] called initially and after missed steps: the visible lots must be reloaded
@@ -10,10 +10,10 @@
  * @property {() => void} [onChange] the page may need a redraw
  */
 import { mayBidIn } from "./bidding.js";
-import { isKnown } from "./identity.js";
+import { isKnown } from "../accounts/identity.js";
 import { standingOf } from "./lots.js";
-import { grid } from "./page.js";
-import { rereading } from "./rereading.js";
+import { grid } from "../common/page.js";
+import { rereading } from "../common/rereading.js";
 
 /** Steps that arrive within this time are rendered together. */
 const TOGETHER_MS = 40;

@@ -1,13 +1,13 @@
 /** A page of a sale's catalogue, and the lots that close next. */
-/** @import { FoundLot, LotLine } from "./calls.js" */
+/** @import { FoundLot, LotLine } from "../../../client/npm/calls.js" */
 /** @import { LiveSale, Step } from "./livesale.js" */
 import { opensLater } from "./cards.js";
-import { t } from "./language.js";
+import { t } from "../common/language.js";
 import { estimateOf, isUnfinished, listed, LotCards } from "./lots.js";
-import { at, grid, show } from "./page.js";
-import { addressWith, asked, pageAsked, showGroups, showPages } from "./paging.js";
+import { at, grid, show } from "../common/page.js";
+import { addressWith, asked, pageAsked, showGroups, showPages } from "../common/paging.js";
 import { offerBids } from "./quickbid.js";
-import { rereading } from "./rereading.js";
+import { rereading } from "../common/rereading.js";
 
 const LOTS_A_PAGE = 36;
 const NEXT_SHOWN = 4;

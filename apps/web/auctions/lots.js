@@ -1,16 +1,16 @@
 /** The cards of lots in lists. They are updated in place, so that a new price keeps the picture and the focus. */
 /**
- * @import { FoundLot, LotLine, LotNow, LotState, Money, OwnLot } from "./calls.js"
+ * @import { FoundLot, LotLine, LotNow, LotState, Money, OwnLot } from "../../../client/npm/calls.js"
  * @typedef {[kind: string, text: string]} Badge
  * @typedef {Pick<FoundLot, "id" | "lot" | "label" | "title" | "picture" | "price" | "bids" | "ends_at" | "state"> & Pick<LotNow, "live">} Listed
  * @typedef {Listed & {note?: string, standing?: Badge | null, isWatched?: boolean}} Shown without `isWatched`, the card has no watch star
  */
 import { lotAddress } from "./addresses.js";
-import { t } from "./language.js";
-import { estimateText, show as money } from "./money.js";
-import { duration, grid, make, show } from "./page.js";
-import { photo } from "./photos.js";
-import { moment } from "./times.js";
+import { t } from "../common/language.js";
+import { estimateText, show as money } from "../common/money.js";
+import { duration, grid, make, show } from "../common/page.js";
+import { photo } from "../common/photos.js";
+import { moment } from "../common/times.js";
 
 const TICK_MS = 500;
 /** A lot's countdown is highlighted this long before it closes. */

@@ -1,22 +1,22 @@
 /** One lot of a sale: its description, its status and its bid history. */
-/** @import { LotNow, LotPage, NewLot } from "./calls.js" */
+/** @import { LotNow, LotPage, NewLot } from "../../../client/npm/calls.js" */
 /** @import { LiveSale, Step } from "./livesale.js" */
 /** @import { PaddleCard } from "./paddle.js" */
 import { clipAddress, invoiceAddress, lotAddress, ringAddress } from "./addresses.js";
 import { BidForm } from "./bidform.js";
 import { opensLater } from "./cards.js";
 import { isNothing } from "./costs.js";
-import { refill } from "./elements.js";
-import { showGallery } from "./gallery.js";
-import { t } from "./language.js";
-import { write } from "./livetext.js";
+import { refill } from "../common/elements.js";
+import { showGallery } from "../common/gallery.js";
+import { t } from "../common/language.js";
+import { write } from "../common/livetext.js";
 import { estimateOf, isCalled, isUnfinished, stateBadge, URGENT_MS } from "./lots.js";
 import { silentRow, standingText, stepRow, whyText } from "./lotwords.js";
-import { show as money } from "./money.js";
-import { announce, at, Countdown, duration, grid, make, setTitle, show, spokenDuration } from "./page.js";
-import { rereading } from "./rereading.js";
+import { show as money } from "../common/money.js";
+import { announce, at, Countdown, duration, grid, make, setTitle, show, spokenDuration } from "../common/page.js";
+import { rereading } from "../common/rereading.js";
 import { ownTermsText } from "./saleterms.js";
-import { exactly, moment } from "./times.js";
+import { exactly, moment } from "../common/times.js";
 
 /** The length of the history that the API returns, for a timed lot and for a live one. */
 const [STEPS_MAX, LIVE_STEPS_MAX] = [20, 200];

@@ -1,10 +1,10 @@
 /** The texts for a lot's status and bid history. */
-/** @import { LotEvent, LotNow, OwnLot, PastStep, PriceReason, SilentBid } from "./calls.js" */
+/** @import { LotEvent, LotNow, OwnLot, PastStep, PriceReason, SilentBid } from "../../../client/npm/calls.js" */
 /** @import { Badge } from "./lots.js" */
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { grid, make } from "./page.js";
-import { clockTime, dayHere } from "./times.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
+import { grid, make } from "../common/page.js";
+import { clockTime, dayHere } from "../common/times.js";
 
 /** @type {Record<PriceReason, string>} */
 const REASONS = {

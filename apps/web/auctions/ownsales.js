@@ -1,21 +1,21 @@
 /** The visitor's bids and watched lots in all sales, live, with their offers and invoices. */
-/** @import { Invoice, OwnLot, OwnSale } from "./calls.js" */
-/** @import { Subscription } from "./spacegrid.js" */
+/** @import { Invoice, OwnLot, OwnSale } from "../../../client/npm/calls.js" */
+/** @import { Subscription } from "../../../client/npm/spacegrid.js" */
 import { catalogueAddress, invoiceAddress } from "./addresses.js";
 import { opensLater } from "./cards.js";
 import { INVOICE_STATES } from "./documents.js";
-import { refill } from "./elements.js";
-import { t } from "./language.js";
+import { refill } from "../common/elements.js";
+import { t } from "../common/language.js";
 import { LiveSale } from "./livesale.js";
 import { isUnfinished, listed, LotCards } from "./lots.js";
-import { show as money } from "./money.js";
+import { show as money } from "../common/money.js";
 import { paddleWords } from "./paddlewords.js";
-import { at, grid, make, onOld, show, watchOwn } from "./page.js";
+import { at, grid, make, onOld, show, watchOwn } from "../common/page.js";
 import { offerBids } from "./quickbid.js";
-import { rereading } from "./rereading.js";
+import { rereading } from "../common/rereading.js";
 import { showSecondOffers } from "./secondoffers.js";
 import { row } from "./standings.js";
-import { moment } from "./times.js";
+import { moment } from "../common/times.js";
 
 /** The lots shown per sale until the user expands the list. */
 const LOTS_AT_FIRST = 12;

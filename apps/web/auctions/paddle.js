@@ -1,17 +1,17 @@
 /** The visitor's paddle in a sale: registration, deposit and limit. */
-/** @import { Money, Wallets } from "./calls.js" */
+/** @import { Money, Wallets } from "../../../client/npm/calls.js" */
 /** @import { LiveSale } from "./livesale.js" */
 import { invoiceAddress } from "./addresses.js";
-import { BillingFields, HandoverChoice } from "./billing.js";
-import { offerCode, readPerson } from "./buyer.js";
-import { refill } from "./elements.js";
-import { onSubmit, typedMail } from "./forms.js";
-import { isByLink, visitorName } from "./identity.js";
-import { t } from "./language.js";
-import { digitsOf, show as money, toText } from "./money.js";
+import { BillingFields, HandoverChoice } from "../payments/billing.js";
+import { offerCode, readPerson } from "../accounts/buyer.js";
+import { refill } from "../common/elements.js";
+import { onSubmit, typedMail } from "../accounts/forms.js";
+import { isByLink, visitorName } from "../accounts/identity.js";
+import { t } from "../common/language.js";
+import { digitsOf, show as money, toText } from "../common/money.js";
 import { paddleWords } from "./paddlewords.js";
-import { answerOf, at, grid, make, Said, say, show } from "./page.js";
-import { payAt } from "./paying.js";
+import { answerOf, at, grid, make, Said, say, show } from "../common/page.js";
+import { payAt } from "../payments/paying.js";
 import { depositText } from "./saleterms.js";
 
 /** Timeout for the wallet's response or the payment provider's page. */

@@ -1,8 +1,8 @@
 /** The texts for the visitor's paddle in a sale. */
-/** @import { DepositState, OwnSale } from "./calls.js" */
+/** @import { DepositState, OwnSale } from "../../../client/npm/calls.js" */
 import { isNothing } from "./costs.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
 
 /** @type {Record<DepositState, (money: string) => string>} */
 const DEPOSITS = {

@@ -1,6 +1,6 @@
 /** Bidding from a list: a button on each open lot's card, and a dialog that shows the total cost before the bid binds. */
 /**
- * @import { LotPage, Money, OwnSale } from "./calls.js"
+ * @import { LotPage, Money, OwnSale } from "../../../client/npm/calls.js"
  * @import { LotCards } from "./lots.js"
  * @typedef {object} BidList
  * @property {() => unknown} onBid
@@ -11,12 +11,12 @@ import { bidResultText, leastBid, mayBidIn, minor, placeBid, typoWarning } from 
 import { opensLater } from "./cards.js";
 import { isNothing } from "./costs.js";
 import { costTable } from "./costtable.js";
-import { moneyField } from "./fields.js";
-import { t } from "./language.js";
+import { moneyField } from "../common/fields.js";
+import { t } from "../common/language.js";
 import { isCalled } from "./lots.js";
-import { digitsOf, show as money } from "./money.js";
-import { at, failureText, grid, make, Said, say, sayForNow, show } from "./page.js";
-import { askFirst } from "./question.js";
+import { digitsOf, show as money } from "../common/money.js";
+import { at, failureText, grid, make, Said, say, sayForNow, show } from "../common/page.js";
+import { askFirst } from "../common/question.js";
 
 const TYPING_PAUSE_MS = 200;
 

@@ -1,14 +1,14 @@
 /** The user's reputation marks and objections to them. Managers also decide other users' objections here. */
-/** @import { Mark, MarkKind, ObjectionGround, ObjectionState, Objections, Reputation } from "./calls.js" */
-import { askAddress } from "./about.js";
+/** @import { Mark, MarkKind, ObjectionGround, ObjectionState, Objections, Reputation } from "../../../client/npm/calls.js" */
+import { askAddress } from "../desk/about.js";
 import { invoiceAddress, lotAddress } from "./addresses.js";
-import { choiceField } from "./fields.js";
-import { locale, t } from "./language.js";
-import { isManager, offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
-import { announce, at, codeOf, grid, make, Said, show, watchOwn } from "./page.js";
-import { askFirst } from "./question.js";
-import { rereading } from "./rereading.js";
-import { day } from "./times.js";
+import { choiceField } from "../common/fields.js";
+import { locale, t } from "../common/language.js";
+import { isManager, offerToManage, sayProblem, startOwnPage, withRole } from "../common/ownpage.js";
+import { announce, at, codeOf, grid, make, Said, show, watchOwn } from "../common/page.js";
+import { askFirst } from "../common/question.js";
+import { rereading } from "../common/rereading.js";
+import { day } from "../common/times.js";
 
 /** An objection that is undecided after this time removes its mark. */
 const OBJECTION_MS = 30 * 86_400_000;

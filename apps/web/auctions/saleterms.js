@@ -1,10 +1,10 @@
 /** The terms of a sale in plain words. */
-/** @import { DrawWeight, NewLot, SaleHead, SaleTerms, TaxRate } from "./calls.js" */
+/** @import { DrawWeight, NewLot, SaleHead, SaleTerms, TaxRate } from "../../../client/npm/calls.js" */
 import { isNothing, percentText } from "./costs.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { at, make } from "./page.js";
-import { exactly, when } from "./times.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
+import { at, make } from "../common/page.js";
+import { exactly, when } from "../common/times.js";
 
 /** The taxes of a lot that has none of its own. @param {SaleTerms} terms */
 function taxLines({ tax = "0", tax_rule: rule = "premium_only", taxes = {} }) {

@@ -1,14 +1,14 @@
 /** Offers of unpaid and of passed lots, which the visitor accepts or declines. */
-/** @import { OwnLot, OwnSale } from "./calls.js" */
+/** @import { OwnLot, OwnSale } from "../../../client/npm/calls.js" */
 import { lotAddress } from "./addresses.js";
-import { BillingFields } from "./billing.js";
+import { BillingFields } from "../payments/billing.js";
 import { costTable } from "./costtable.js";
-import { refill } from "./elements.js";
-import { attempt } from "./forms.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { answerOf, at, grid, make, say } from "./page.js";
-import { moment } from "./times.js";
+import { refill } from "../common/elements.js";
+import { attempt } from "../accounts/forms.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
+import { answerOf, at, grid, make, say } from "../common/page.js";
+import { moment } from "../common/times.js";
 
 const billing = new BillingFields("second");
 at("second-fields").append(billing.element);

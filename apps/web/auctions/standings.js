@@ -1,14 +1,14 @@
 /** The single auctions that the visitor has bid on. A lead is shown only while the subscription is live. */
 /**
- * @import { Auction, AuctionEvents, OwnBid, Page, Subscription } from "./spacegrid.js"
+ * @import { Auction, AuctionEvents, OwnBid, Page, Subscription } from "../../../client/npm/spacegrid.js"
  * @typedef {[kind: string, text: string]} Badge
  * @typedef {{bid: OwnBid, auction?: Auction, watch?: Subscription, isHeard: boolean}} Lot an auction with the visitor's latest valid bid
  */
-import { refill } from "./elements.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { grid, make, onOld } from "./page.js";
-import { moment } from "./times.js";
+import { refill } from "../common/elements.js";
+import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
+import { grid, make, onOld } from "../common/page.js";
+import { moment } from "../common/times.js";
 
 const BIDS_MAX = 1_000;
 const UPDATES_PER_S = 5;

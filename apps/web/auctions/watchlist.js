@@ -1,7 +1,7 @@
 /** Subscribes the visitor to notifications about an auction or a hold, and remembers the watched auctions. */
-import { ownName } from "./identity.js";
-import { grid } from "./page.js";
-import { device, store, stored } from "./storage.js";
+import { ownName } from "../accounts/identity.js";
+import { grid } from "../common/page.js";
+import { device, store, stored } from "../common/storage.js";
 
 const WATCHED_AS = "spacegrid.watched";
 /** The most auctions that this browser remembers as watched. Older ones are forgotten here, but still notify. */

@@ -1,6 +1,6 @@
 /** The page's one client, and its one watch of what is the visitor's own. */
-/** @import { OwnHandlers, Subscription } from "./spacegrid.js" */
-import { identity, renewingFetch } from "./identity.js";
+/** @import { OwnHandlers, Subscription } from "../../../client/npm/spacegrid.js" */
+import { identity, renewingFetch } from "../accounts/identity.js";
 import { PageClient } from "./partial.js";
 
 export const grid = new PageClient({ identity: identity(), fetch: renewingFetch });

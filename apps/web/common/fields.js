@@ -1,11 +1,11 @@
 /** Labelled form fields for a sale's back office. `read` throws a `Mistake` for invalid input. */
 /**
- * @import { Money } from "./calls.js"
+ * @import { Money } from "../../../client/npm/calls.js"
  * @typedef {{currency: string, digits: number}} Unit
  * @typedef {{hint?: string, isFixed?: boolean}} Options
  */
 import { make } from "./elements.js";
-import { Mistake } from "./forms.js";
+import { Mistake } from "../accounts/forms.js";
 import { t } from "./language.js";
 import { inField, typed, withoutSign } from "./money.js";
 import { forField, fromField } from "./times.js";

@@ -1,9 +1,9 @@
 /** The layout shared by all pages: title, menu, unread badges and language picker. visitor.js has the user controls. */
-/** @import { OwnRequest, OwnRequestChanged } from "./calls.js" */
-import { startBell } from "./bell.js";
+/** @import { OwnRequest, OwnRequestChanged } from "../../../client/npm/calls.js" */
+import { startBell } from "../accounts/bell.js";
 import { grid, overhearOwn, watchOwn } from "./client.js";
 import { at, make, show } from "./elements.js";
-import { description, hasAccount, hasLogin, hasRole, isKnown, isPassing, ownName } from "./identity.js";
+import { description, hasAccount, hasLogin, hasRole, isKnown, isPassing, ownName } from "../accounts/identity.js";
 import { chooseLanguage, language, languages, t } from "./language.js";
 import { store, stored, tab } from "./storage.js";
 

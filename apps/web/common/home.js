@@ -1,15 +1,15 @@
 /** The front page, and that of events alone: lists, with search. */
-/** @import { FoundLots, SaleList } from "./calls.js" */
-/** @import { Auction, Page } from "./spacegrid.js" */
+/** @import { FoundLots, SaleList } from "../../../client/npm/calls.js" */
+/** @import { Auction, Page } from "../../../client/npm/spacegrid.js" */
 /** @typedef {{cards: HTMLElement[], hasMore: boolean, changes: (string | null | undefined)[]}} Cards with when what they say is no longer so */
 import { at, codeOf, failureText, grid, make, say, show, startPage } from "./page.js";
-import { auctionCard, HEADING, saleCard } from "./cards.js";
+import { auctionCard, HEADING, saleCard } from "../auctions/cards.js";
 import { refill } from "./elements.js";
-import { byShow, changesAt, showCard } from "./eventcards.js";
+import { byShow, changesAt, showCard } from "../ticketing/shop/eventcards.js";
 import { t } from "./language.js";
-import { LotCards } from "./lots.js";
+import { LotCards } from "../auctions/lots.js";
 import { showMine } from "./mine.js";
-import { readProgramme } from "./programme.js";
+import { readProgramme } from "../ticketing/shop/programme.js";
 
 const PAGE_ROWS = 24;
 /** The front page has lots to show too: one event in large, and two rows. */

@@ -1,6 +1,6 @@
 /** The form with which managers transfer an event, an auction, a sale or an artist to another host. */
-/** @import { HostedKind } from "./calls.js" */
-import { filled, Mistake } from "./forms.js";
+/** @import { HostedKind } from "../../../client/npm/calls.js" */
+import { filled, Mistake } from "../accounts/forms.js";
 import { t } from "./language.js";
 import { at, codeOf, grid, sayForNow } from "./page.js";
 

@@ -1,5 +1,5 @@
 /** The picture field in the form of a lot, an event or an artist: upload, choose the main picture, and remove. */
-import { identity, renewingFetch } from "./identity.js";
+import { identity, renewingFetch } from "../accounts/identity.js";
 import { t } from "./language.js";
 import { failureText, make, Said, say } from "./page.js";
 import { photo } from "./photos.js";

@@ -1,13 +1,13 @@
 /** The visitor's section of the front page: held seats, tickets, lots that they bid on, and invoices. */
-/** @import { Order, OwnOrders, OwnSale } from "./calls.js" */
-/** @import { EventDescription, OwnHold, OwnTicket, Page } from "./spacegrid.js" */
-import { invoiceAddress } from "./addresses.js";
-import { isKnown } from "./identity.js";
+/** @import { Order, OwnOrders, OwnSale } from "../../../client/npm/calls.js" */
+/** @import { EventDescription, OwnHold, OwnTicket, Page } from "../../../client/npm/spacegrid.js" */
+import { invoiceAddress } from "../auctions/addresses.js";
+import { isKnown } from "../accounts/identity.js";
 import { refill } from "./elements.js";
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { at, countAnswers, grid, show, watchOwn } from "./page.js";
-import { OwnBids, row } from "./standings.js";
+import { OwnBids, row } from "../auctions/standings.js";
 import { hasEnded, moment, when } from "./times.js";
 
 /** Only this many of the newest entries of each kind are shown. */

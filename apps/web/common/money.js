@@ -1,7 +1,7 @@
 /**
  * Money as decimal text, exactly: sums are made of whole minor units, never of floating-point numbers.
  */
-/** @import { Auction, Money } from "./spacegrid.js" */
+/** @import { Auction, Money } from "../../../client/npm/spacegrid.js" */
 import { locale as visitorsLocale, t } from "./language.js";
 
 const MINOR = /^-?\d+(\.\d+)?$/;

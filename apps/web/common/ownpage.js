@@ -1,5 +1,5 @@
 /** Start-up code for pages that show users their own data, and show managers more. */
-import { actAs, description, goToLogin, hasLogin, hasRole, isByLink, isKnown } from "./identity.js";
+import { actAs, description, goToLogin, hasLogin, hasRole, isByLink, isKnown } from "../accounts/identity.js";
 import { t } from "./language.js";
 import { at, failureText, grid, make, say, startPage } from "./page.js";
 

@@ -6,7 +6,7 @@ import { announce, at, show } from "./elements.js";
 import { startFrame } from "./frame.js";
 import { locale, t } from "./language.js";
 import { hasIncompleteList, listEvents } from "./partial.js";
-import { startVisitor } from "./visitor.js";
+import { startVisitor } from "../accounts/visitor.js";
 
 export { grid, watchOwn } from "./client.js";
 export { announce, answerOf, at, make, say, sayForNow, show } from "./elements.js";

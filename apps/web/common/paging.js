@@ -1,5 +1,5 @@
 /** Lists that keep their state in the URL: links that change it without a page load, and pagination. */
-/** @import { LotGroup } from "./calls.js" */
+/** @import { LotGroup } from "../../../client/npm/calls.js" */
 import { make, refill, show } from "./elements.js";
 import { locale, t } from "./language.js";
 

@@ -1,7 +1,7 @@
 /** The pages' client. It reads lists with `partial`, so that a lost partition hides only its own entries, and runs a repeated command once. */
-/** @import { RequestOptions } from "./spacegrid.js" */
+/** @import { RequestOptions } from "../../../client/npm/spacegrid.js" */
 import { sendOnce } from "./repeats.js";
-import { BadRequest, Spacegrid } from "./spacegrid.js";
+import { BadRequest, Spacegrid } from "../../../client/npm/spacegrid.js";
 
 /** The lists that span all partitions. */
 const LISTS = /^\/v1\/(events|auctions|artists|shows(\/office|\/orders)?|me\/(bids|holds|tickets)|saleroom\/(sales|find|all-mine)|reputation\/objections)$/;

@@ -1,5 +1,5 @@
 /** A confirmation dialog that runs an action, and stays open to show the error if the action fails. */
-import { onSubmit } from "./forms.js";
+import { onSubmit } from "../accounts/forms.js";
 import { t } from "./language.js";
 import { answerOf, at, make } from "./page.js";
 

@@ -1,9 +1,9 @@
 /** User-facing error messages. The gateway's own messages are never shown, because they are in English and use API field names. */
-/** @import { Money } from "./calls.js" */
+/** @import { Money } from "../../../client/npm/calls.js" */
 /** @typedef {{wait_s?: number, why?: string, reason?: string, ask?: Money, room?: Money, total?: Money, left?: number, days?: number, off_sale_at?: string}} Particulars */
 import { t } from "./language.js";
 import { show as money } from "./money.js";
-import { SpacegridError } from "./spacegrid.js";
+import { SpacegridError } from "../../../client/npm/spacegrid.js";
 import { lasting } from "./times.js";
 
 /** An error whose message is already translated and can be shown to the user. */

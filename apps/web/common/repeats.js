@@ -1,6 +1,6 @@
 /** Gives a repeated command the idempotency key of its earlier attempt while that attempt's outcome is unknown, so that it runs once. */
-/** @import { CommandOptions } from "./spacegrid.js" */
-import { Doubt, errorOf, newKey, SpacegridError } from "./spacegrid.js";
+/** @import { CommandOptions } from "../../../client/npm/spacegrid.js" */
+import { Doubt, errorOf, newKey, SpacegridError } from "../../../client/npm/spacegrid.js";
 
 /** The grid remembers a key for ten minutes; this leaves a margin. */
 export const KEY_MS = 9 * 60_000;

@@ -1,7 +1,7 @@
 /** The topic of a support request (an event, order, ticket, auction or payment): its label and its links. */
-/** @import { About, AboutKind, RequestStatus } from "./calls.js" */
-import { t } from "./language.js";
-import { grid } from "./page.js";
+/** @import { About, AboutKind, RequestStatus } from "../../../client/npm/calls.js" */
+import { t } from "../common/language.js";
+import { grid } from "../common/page.js";
 
 /** @type {Record<AboutKind, string>} */
 export const KINDS = { event: t("Event"), order: t("Order"), ticket: t("Ticket"), auction: t("Auction"), payment: t("Payment"), other: t("Something else") };

@@ -1,12 +1,12 @@
 /** The agent's view of the selected request: its details, and the actions for status, assignment and refund. */
-/** @import { DeskRequest, Order, RequestStatus, StaffNow, Why } from "./calls.js" */
+/** @import { DeskRequest, Order, RequestStatus, StaffNow, Why } from "../../../client/npm/calls.js" */
 /** @import { Thread } from "./thread.js" */
-import { t } from "./language.js";
-import { answerOf, at, failureText, grid, make, say, sayForNow, show } from "./page.js";
+import { t } from "../common/language.js";
+import { answerOf, at, failureText, grid, make, say, sayForNow, show } from "../common/page.js";
 import { aboutText, isOver } from "./about.js";
-import { show as money, sum } from "./money.js";
-import { eventSeatName, learnRows, refundText } from "./paying.js";
-import { momentHere } from "./times.js";
+import { show as money, sum } from "../common/money.js";
+import { eventSeatName, learnRows, refundText } from "../payments/paying.js";
+import { momentHere } from "../common/times.js";
 
 /** @type {Record<RequestStatus, [kind: string, text: string]>} */
 export const STATUS = {

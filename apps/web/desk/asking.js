@@ -1,14 +1,14 @@
 /** The form for a new support request: a topic, chosen from the customer's tickets, orders, bids and payments, and the question. */
-/** @import { About, Own, OwnRequest } from "./calls.js" */
-/** @import { OwnBid, OwnTicket, Page } from "./spacegrid.js" */
+/** @import { About, Own, OwnRequest } from "../../../client/npm/calls.js" */
+/** @import { OwnBid, OwnTicket, Page } from "../../../client/npm/spacegrid.js" */
 /** @import { Outbox } from "./unsent.js" */
-import { t } from "./language.js";
-import { at, failureText, grid, make, say } from "./page.js";
+import { t } from "../common/language.js";
+import { at, failureText, grid, make, say } from "../common/page.js";
 import { aboutText, KINDS, nameOf } from "./about.js";
 import { bytesOf, lengthText } from "./chat.js";
-import { show as money } from "./money.js";
-import { eventSeatName, learnRows } from "./paying.js";
-import { dayHere } from "./times.js";
+import { show as money } from "../common/money.js";
+import { eventSeatName, learnRows } from "../payments/paying.js";
+import { dayHere } from "../common/times.js";
 
 /** Only this many of the newest topics of each kind are offered. */
 const OFFERED_MAX = 30;

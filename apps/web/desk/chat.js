@@ -2,12 +2,12 @@
  * The chat view for customers and agents: sent messages, pending messages and the input field. The page chooses the conversation
  * and the available actions.
  */
-/** @import { ChatSide } from "./calls.js" */
+/** @import { ChatSide } from "../../../client/npm/calls.js" */
 /** @import { Said, Thread } from "./thread.js" */
 /** @import { Outbox, Unsent } from "./unsent.js" */
-import { locale, t } from "./language.js";
-import { at, failureText, grid, make, say, show } from "./page.js";
-import { dayHere, timeHere } from "./times.js";
+import { locale, t } from "../common/language.js";
+import { at, failureText, grid, make, say, show } from "../common/page.js";
+import { dayHere, timeHere } from "../common/times.js";
 
 /** The maximum message size, in UTF-8. */
 const BYTES_MAX = 4_000;

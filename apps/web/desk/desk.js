@@ -1,21 +1,21 @@
 /** The support desk page for agents: the request queues and the selected conversation. */
-/** @import { DeskNow, DeskRequest } from "./calls.js" */
+/** @import { DeskNow, DeskRequest } from "../../../client/npm/calls.js" */
 /** @import { Here } from "./following.js" */
 /** @import { Talk } from "./talks.js" */
 /** @import { Of } from "./thread.js" */
-import { t } from "./language.js";
-import { announce, at, codeOf, failureText, grid, say, setTitle, show, startPage } from "./page.js";
+import { t } from "../common/language.js";
+import { announce, at, codeOf, failureText, grid, say, setTitle, show, startPage } from "../common/page.js";
 import { KINDS } from "./about.js";
 import { Answering, STATUS } from "./answering.js";
 import { Chat } from "./chat.js";
 import { followDesk } from "./following.js";
-import { actAs, isKnown } from "./identity.js";
+import { actAs, isKnown } from "../accounts/identity.js";
 import { Overview } from "./overview.js";
 import { Presence } from "./presence.js";
-import { tab, TEXTS } from "./storage.js";
+import { tab, TEXTS } from "../common/storage.js";
 import { drawTalks, stayHere } from "./talks.js";
 import { Thread } from "./thread.js";
-import { lasting } from "./times.js";
+import { lasting } from "../common/times.js";
 import { Outbox } from "./unsent.js";
 
 /** Interval for refreshing the customers' waiting times. */

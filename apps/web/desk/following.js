@@ -1,7 +1,7 @@
 /** The desk page's subscription to changes. All of its live updates come through this module. */
-/** @import { DeskNow, DeskRequest } from "./calls.js" */
-/** @import { DeskEvents } from "./spacegrid.js" */
-import { grid } from "./page.js";
+/** @import { DeskNow, DeskRequest } from "../../../client/npm/calls.js" */
+/** @import { DeskEvents } from "../../../client/npm/spacegrid.js" */
+import { grid } from "../common/page.js";
 
 /** The longest delay before the desk is reloaded after other events, such as a change of presence. */
 const SOON_MS = 300;

@@ -1,15 +1,15 @@
 /** The extra views for leads and managers: all requests, the agents, and statistics. */
-/** @import { DeskNow, RequestLine } from "./calls.js" */
+/** @import { DeskNow, RequestLine } from "../../../client/npm/calls.js" */
 /** @import { Here } from "./following.js" */
-import { locale, t } from "./language.js";
-import { at, failureText, grid, make, say, show } from "./page.js";
+import { locale, t } from "../common/language.js";
+import { at, failureText, grid, make, say, show } from "../common/page.js";
 import { KINDS } from "./about.js";
 import { STATUS } from "./answering.js";
-import { chart } from "./chart.js";
-import { isNumber } from "./paying.js";
+import { chart } from "../common/chart.js";
+import { isNumber } from "../payments/paying.js";
 import { Running } from "./running.js";
 import { talkItem } from "./talks.js";
-import { briefly, lasting } from "./times.js";
+import { briefly, lasting } from "../common/times.js";
 
 /** Median and 90th percentile. @typedef {{p50: number, p90: number}} Spread in seconds */
 /** @typedef {{from: string, filed: number, answered: number, solved: number, first_answer_s?: Spread, solution_s?: Spread}} Day */
@@ -106,7 +106,7 @@ export class Overview {
       this._drawPeople();
       const names = days.map(({ from }) => /** @type {[string, string]} */ ([DAY.format(new Date(from)), DATE.format(new Date(from))]));
       const spread = (/** @type {"first_answer_s" | "solution_s"} */ what) =>
-        /** @type {import("./chart.js").Row[]} */ ([
+        /** @type {import("../common/chart.js").Row[]} */ ([
           { name: t("Median"), kind: "first", values: days.map((day) => day[what]?.p50 ?? null) },
           { name: t("90th percentile"), kind: "second", values: days.map((day) => day[what]?.p90 ?? null) },
         ]);

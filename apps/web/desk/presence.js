@@ -3,9 +3,9 @@
  * the agent to away after a short grace period, which a reload survives.
  */
 /** @import { Here } from "./following.js" */
-import { t } from "./language.js";
-import { at, failureText, grid, make, say, show } from "./page.js";
-import { device, store, stored } from "./storage.js";
+import { t } from "../common/language.js";
+import { at, failureText, grid, make, say, show } from "../common/page.js";
+import { device, store, stored } from "../common/storage.js";
 
 /** How long a heartbeat is valid. It allows for background tabs, whose timers fire only once a minute. */
 const FOR_S = 150;

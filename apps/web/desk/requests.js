@@ -1,18 +1,18 @@
 /** The customer's support page: the list of their requests, the form for a new one, and the chat. */
-/** @import { About, Own, OwnRequest, OwnRequestChanged, RequestStatus } from "./calls.js" */
+/** @import { About, Own, OwnRequest, OwnRequestChanged, RequestStatus } from "../../../client/npm/calls.js" */
 /** @import { Talk } from "./talks.js" */
 /** @import { Of, Said } from "./thread.js" */
-import { t } from "./language.js";
-import { announce, answerOf, at, failureText, grid, houseName, say, show, startPage, watchOwn } from "./page.js";
+import { t } from "../common/language.js";
+import { announce, answerOf, at, failureText, grid, houseName, say, show, startPage, watchOwn } from "../common/page.js";
 import { aboutOf, aboutText, isOver, ownAddress } from "./about.js";
-import { offerArchived } from "./archived.js";
+import { offerArchived } from "../common/archived.js";
 import { Asking } from "./asking.js";
 import { Chat } from "./chat.js";
-import { isByLink, isKnown, ownName } from "./identity.js";
-import { device, forgetTexts, store, stored, TEXTS } from "./storage.js";
+import { isByLink, isKnown, ownName } from "../accounts/identity.js";
+import { device, forgetTexts, store, stored, TEXTS } from "../common/storage.js";
 import { drawTalks, stayHere } from "./talks.js";
 import { Thread } from "./thread.js";
-import { briefly, momentHere } from "./times.js";
+import { briefly, momentHere } from "../common/times.js";
 import { Outbox } from "./unsent.js";
 
 const OWNER_AS = `${TEXTS}owner`;

@@ -1,11 +1,11 @@
 /** A desk's settings: staff, time limits, workload weights and outgoing webhooks. */
-/** @import { DeskSettings, DeskSignals, ReceiverNow, SignalKind, SignalNow, Staff } from "./calls.js" */
+/** @import { DeskSettings, DeskSignals, ReceiverNow, SignalKind, SignalNow, Staff } from "../../../client/npm/calls.js" */
 /** @import { Here } from "./following.js" */
-import { t } from "./language.js";
-import { at, failureText, grid, make, say, sayForNow } from "./page.js";
+import { t } from "../common/language.js";
+import { at, failureText, grid, make, say, sayForNow } from "../common/page.js";
 import { KINDS } from "./about.js";
-import { isNumber } from "./paying.js";
-import { momentHere } from "./times.js";
+import { isNumber } from "../payments/paying.js";
+import { momentHere } from "../common/times.js";
 
 /** The most deliveries shown for each webhook receiver. */
 const SIGNALS_SHOWN_MAX = 10;

@@ -1,6 +1,6 @@
 /** Request lists that can be redrawn while the user interacts with them, and navigation without a page load. */
-import { t } from "./language.js";
-import { make } from "./page.js";
+import { t } from "../common/language.js";
+import { make } from "../common/page.js";
 
 /**
  * A request in a list.

@@ -1,8 +1,8 @@
 /**
  * The messages of a support request that this page has loaded: a contiguous range that ends at the latest known message.
  */
-/** @import { ChatMessage, DeskRequest, RequestNow } from "./calls.js" */
-import { grid } from "./page.js";
+/** @import { ChatMessage, DeskRequest, RequestNow } from "../../../client/npm/calls.js" */
+import { grid } from "../common/page.js";
 
 /** The most messages in one response. */
 const PAGE = 50;

@@ -3,11 +3,11 @@
  * idempotency key, so that a dropped connection neither loses nor duplicates it.
  */
 /** @import { Of, Thread } from "./thread.js" */
-import { t } from "./language.js";
-import { failureText, grid, isOutcomeUnknown } from "./page.js";
-import { KEY_MS } from "./repeats.js";
-import { newKey, SpacegridError } from "./spacegrid.js";
-import { store, stored } from "./storage.js";
+import { t } from "../common/language.js";
+import { failureText, grid, isOutcomeUnknown } from "../common/page.js";
+import { KEY_MS } from "../common/repeats.js";
+import { newKey, SpacegridError } from "../../../client/npm/spacegrid.js";
+import { store, stored } from "../common/storage.js";
 
 /** Longer drafts are not stored and last only as long as the page: they would not fit in a message anyway. */
 const DRAFT_CHARS_MAX = 10_000;

@@ -1,8 +1,8 @@
 /** Form fields for an invoice's billing details, and for the choice between collection and shipping. */
-/** @import { Handover, Party } from "./calls.js" */
-import { make } from "./elements.js";
-import { filled } from "./forms.js";
-import { t } from "./language.js";
+/** @import { Handover, Party } from "../../../client/npm/calls.js" */
+import { make } from "../common/elements.js";
+import { filled } from "../accounts/forms.js";
+import { t } from "../common/language.js";
 
 /** In characters. The server's limits are in bytes, and it rejects values that exceed them. */
 const LENGTHS_MAX = { name: 300, address: 500, taxId: 40 };

@@ -1,8 +1,8 @@
 /** Helpers for the ticket and wallet pages: seat names, QR codes, user IDs, payment page redirects and refund status texts. */
-/** @import { Money, Order, Refund, RefundDetail, RefundStage, RowKind } from "./calls.js" */
-import { t } from "./language.js";
-import { digitsOf, minorOf, show as moneyText, sum } from "./money.js";
-import { announce, at, grid, make } from "./page.js";
+/** @import { Money, Order, Refund, RefundDetail, RefundStage, RowKind } from "../../../client/npm/calls.js" */
+import { t } from "../common/language.js";
+import { digitsOf, minorOf, show as moneyText, sum } from "../common/money.js";
+import { announce, at, grid, make } from "../common/page.js";
 
 const LAYOUT_DEADLINE_MS = 3_000;
 

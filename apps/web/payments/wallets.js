@@ -1,20 +1,20 @@
 /** The wallet page: balances, transactions, top-ups, transfers, currency exchange and withdrawals. */
-/** @import { Entry, Movement, Payment, PaymentChanged, Posted, Quoted, Rates, Wallets } from "./calls.js" */
-/** @import { Login, Money, Spacegrid } from "./spacegrid.js" */
-import { at, announce, answerOf, failureText, grid, isOutcomeUnknown, make, say, sayForNow, show, startPage, watchOwn } from "./page.js";
-import { askAddress } from "./about.js";
-import { catalogueAddress, invoiceAddress, sellingAddress } from "./addresses.js";
-import { digitsOf, show as money, typed, usualDigits, withoutSign } from "./money.js";
-import { description, isByLink, isKnown, isPassing } from "./identity.js";
-import { readPerson } from "./buyer.js";
+/** @import { Entry, Movement, Payment, PaymentChanged, Posted, Quoted, Rates, Wallets } from "../../../client/npm/calls.js" */
+/** @import { Login, Money, Spacegrid } from "../../../client/npm/spacegrid.js" */
+import { at, announce, answerOf, failureText, grid, isOutcomeUnknown, make, say, sayForNow, show, startPage, watchOwn } from "../common/page.js";
+import { askAddress } from "../desk/about.js";
+import { catalogueAddress, invoiceAddress, sellingAddress } from "../auctions/addresses.js";
+import { digitsOf, show as money, typed, usualDigits, withoutSign } from "../common/money.js";
+import { description, isByLink, isKnown, isPassing } from "../accounts/identity.js";
+import { readPerson } from "../accounts/buyer.js";
 import { offerNumber, payAt } from "./paying.js";
-import { moment } from "./times.js";
-import { onNews } from "./bell.js";
-import { attempt } from "./forms.js";
-import { t } from "./language.js";
-import { earlierNumbers } from "./numbers.js";
-import { offersOf, showOffers } from "./offers.js";
-import { transfer } from "./transfer.js";
+import { moment } from "../common/times.js";
+import { onNews } from "../accounts/bell.js";
+import { attempt } from "../accounts/forms.js";
+import { t } from "../common/language.js";
+import { earlierNumbers } from "../accounts/numbers.js";
+import { offersOf, showOffers } from "../accounts/offers.js";
+import { transfer } from "../accounts/transfer.js";
 
 /** The currencies offered until the operator has set exchange rates. */
 const CURRENCIES = ["EUR", "USD", "GBP", "JPY"];

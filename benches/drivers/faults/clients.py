@@ -88,8 +88,7 @@ class ClientProcess:
 
 def javascript_client(urls: list[str], directory: Path) -> ClientProcess:
     shutil.copytree(CHECKOUT / "client/npm", directory)
-    for source in [*CHECKOUT.glob("web/api/*.js"), Path(__file__).with_name("client.js")]:
-        shutil.copy(source, directory)
+    shutil.copy(Path(__file__).with_name("client.js"), directory)
     (directory / "node_modules").symlink_to(CHECKOUT / "target/lint/node_modules")
     return ClientProcess("JavaScript", ["node", str(directory / "client.js"), SPACE, *urls])
 

@@ -31,6 +31,30 @@ fn served_name(path: &str) -> String {
     }
 }
 
+/// A file's served name and content. Imports name paths of the checkout, so they lose their folders like the URLs.
+fn served(path: &str, bytes: Bytes) -> (String, Bytes) {
+    let is_page_script = path.ends_with(".js") && !path.starts_with(CONSOLE);
+    let script = is_page_script
+        .then(|| std::str::from_utf8(&bytes).ok())
+        .flatten();
+    let flattened = script.map(flatten_imports);
+    (served_name(path), flattened.map_or(bytes, Bytes::from))
+}
+
+/// Replaces each quoted relative path of a script with `"./NAME.js"`.
+fn flatten_imports(script: &str) -> String {
+    let mut flattened = String::with_capacity(script.len());
+    for piece in script.split_inclusive('"') {
+        let is_import =
+            piece.ends_with(".js\"") && (piece.starts_with("./") || piece.starts_with("../"));
+        match is_import.then(|| piece.rsplit_once('/')).flatten() {
+            Some((_, name)) => flattened.extend(["./", name]),
+            None => flattened.push_str(piece),
+        }
+    }
+    flattened
+}
+
 fn read_folder(root: &Path, folder: &str, files: &mut BTreeMap<String, Bytes>) -> io::Result<()> {
     for entry in std::fs::read_dir(root.join(folder))? {
         let entry = entry?;
@@ -42,8 +66,8 @@ fn read_folder(root: &Path, folder: &str, files: &mut BTreeMap<String, Bytes>) -
         if entry.file_type()?.is_dir() {
             read_folder(root, &format!("{path}/"), files)?;
         } else if !folder.is_empty() {
-            let bytes = std::fs::read(entry.path())?.into();
-            if files.insert(served_name(&path), bytes).is_some() {
+            let (name, bytes) = served(&path, std::fs::read(entry.path())?.into());
+            if files.insert(name.clone(), bytes).is_some() {
                 return Err(io::Error::other(format!("two files are named {name}")));
             }
         }
@@ -56,7 +80,7 @@ impl WebFiles {
     #[must_use]
     pub fn embedded(files: &[(&str, &'static str)]) -> Self {
         let files = files.iter();
-        let files = files.map(|(path, text)| (served_name(path), Bytes::from(*text)));
+        let files = files.map(|(path, text)| served(path, Bytes::from(*text)));
         Self(files.collect())
     }
 

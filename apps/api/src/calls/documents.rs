@@ -50,7 +50,7 @@ fn api_documents_match_the_call_table() {
         let full = std::fs::read_to_string(format!("{ROOT}/apps/{name}")).expect("a document");
         check(name, |_, current| platform_subset(&full, current));
     }
-    check("web/api/calls.d.ts", |described, _| {
+    check("client/npm/calls.d.ts", |described, _| {
         typescript::types(described)
     });
 }

@@ -1,8 +1,8 @@
 /** The auctioneer's screen: the price, the ask, the leader's channel and the reserve. */
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { startOwnPage } from "./ownpage.js";
-import { at } from "./page.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { startOwnPage } from "../../common/ownpage.js";
+import { at } from "../../common/page.js";
 import { Ring } from "./ring.js";
 import { isOnlineLead, StaffBoard } from "./staffboard.js";
 

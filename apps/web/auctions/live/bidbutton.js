@@ -1,16 +1,16 @@
 /** The bidder's one button, with the total cost of the bid that it places. */
 /**
- * @import { LiveBidOutcome, LotNow, Money } from "./calls.js"
- * @import { PaddleCard } from "./paddle.js"
+ * @import { LiveBidOutcome, LotNow, Money } from "../../../../client/npm/calls.js"
+ * @import { PaddleCard } from "../paddle.js"
  * @import { Ring } from "./ring.js"
  * @typedef {{lot: number, step: number, amount: Money}} Offer
  */
-import { isNothing } from "./costs.js";
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { show as money } from "./money.js";
-import { at, failureText, grid, isOutcomeUnknown, say } from "./page.js";
-import { rereading } from "./rereading.js";
+import { isNothing } from "../costs.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { show as money } from "../../common/money.js";
+import { at, failureText, grid, isOutcomeUnknown, say } from "../../common/page.js";
+import { rereading } from "../../common/rereading.js";
 import { writeAmount } from "./ringboard.js";
 
 /** After its amount has changed, the button ignores presses for this long: they were meant for the old amount. */

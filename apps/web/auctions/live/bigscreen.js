@@ -1,11 +1,11 @@
 /** The saleroom's big screen: the lot and its price, also in other currencies. */
-/** @import { Money, Rates } from "./calls.js" */
-import { refill } from "./elements.js";
-import { locale } from "./language.js";
-import { write } from "./livetext.js";
-import { estimateOf } from "./lots.js";
-import { at, grid, make, show, startPage } from "./page.js";
-import { asked } from "./paging.js";
+/** @import { Money, Rates } from "../../../../client/npm/calls.js" */
+import { refill } from "../../common/elements.js";
+import { locale } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { estimateOf } from "../lots.js";
+import { at, grid, make, show, startPage } from "../../common/page.js";
+import { asked } from "../../common/paging.js";
 import { Ring } from "./ring.js";
 import { RingBoard, showPhoto } from "./ringboard.js";
 import { startText } from "./ringwords.js";

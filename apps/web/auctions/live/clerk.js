@@ -1,23 +1,23 @@
 /** The clerk's console: the ring's state, its next lots, its history and its last results, around the keys of clerkkeys.js. */
-import { ringAddress, sellingAddress } from "./addresses.js";
+import { ringAddress, sellingAddress } from "../addresses.js";
 import { ClerkBook } from "./clerkbook.js";
 import { askMessage, askStream, showEncoderKey } from "./clerkdialogs.js";
 import { ClerkKeys } from "./clerkkeys.js";
-import { refill } from "./elements.js";
-import { askFloorBidder } from "./floorbidder.js";
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { show as money } from "./money.js";
-import { startOwnPage, withRole } from "./ownpage.js";
-import { at, Countdown, duration, failureText, grid, make, say, show } from "./page.js";
+import { refill } from "../../common/elements.js";
+import { askFloorBidder } from "../office/floorbidder.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { show as money } from "../../common/money.js";
+import { startOwnPage, withRole } from "../../common/ownpage.js";
+import { at, Countdown, duration, failureText, grid, make, say, show } from "../../common/page.js";
 import { Publisher } from "./publisher.js";
-import { rereading } from "./rereading.js";
+import { rereading } from "../../common/rereading.js";
 import { Ring } from "./ring.js";
 import { showPhoto } from "./ringboard.js";
 import { stepPrice, stepText } from "./ringwords.js";
 import { StaffBoard } from "./staffboard.js";
 import { StreamCheck } from "./streamcheck.js";
-import { moment } from "./times.js";
+import { moment } from "../../common/times.js";
 
 const STEPS_SHOWN = 5;
 const RESULTS_SHOWN = 5;

@@ -1,13 +1,13 @@
 /** The console's copy of the catalogue and of the bidders' names, so that a key press needs no query. */
 /**
- * @import { LotLine, PaddleLine } from "./calls.js"
+ * @import { LotLine, PaddleLine } from "../../../../client/npm/calls.js"
  * @import { Ring } from "./ring.js"
  */
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 import { lotsLabelled } from "./lotlabels.js";
-import { grid, Said } from "./page.js";
-import { rereading } from "./rereading.js";
-import { staffCall } from "./staffcall.js";
+import { grid, Said } from "../../common/page.js";
+import { rereading } from "../../common/rereading.js";
+import { staffCall } from "../office/staffcall.js";
 
 const CATALOGUE_PAGE_MAX = 500;
 const CATALOGUE_PAUSE_MS = 2_000;

@@ -1,18 +1,18 @@
 /** Turns the clerk's entries into calls, and tells the steps that they caused from those of other people. */
 /**
- * @import { Money } from "./calls.js"
+ * @import { Money } from "../../../../client/npm/calls.js"
  * @import { ClerkBook } from "./clerkbook.js"
  * @import { Entry } from "./entryqueue.js"
- * @import { Step } from "./livesale.js"
+ * @import { Step } from "../livesale.js"
  * @import { Ring } from "./ring.js"
  */
 import { askEndSale, askReason } from "./clerkdialogs.js";
 import { isImplausible } from "./entryqueue.js";
-import { t } from "./language.js";
-import { digitsOf, isBelow, show as money, typed } from "./money.js";
-import { codeOf, Said } from "./page.js";
+import { t } from "../../common/language.js";
+import { digitsOf, isBelow, show as money, typed } from "../../common/money.js";
+import { codeOf, Said } from "../../common/page.js";
 import { isOnlineLead } from "./staffboard.js";
-import { staffCall } from "./staffcall.js";
+import { staffCall } from "../office/staffcall.js";
 import { waitUntil } from "./webrtc.js";
 
 /** An action without a reply fails after this time, together with the entries behind it. */

@@ -1,12 +1,12 @@
 /** The console's dialogs: a message, the reason for a sale below the reserve, and the sources of the video. */
 /** @import { Ring } from "./ring.js" */
-import { textField } from "./fields.js";
-import { t } from "./language.js";
-import { at } from "./page.js";
+import { textField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { at } from "../../common/page.js";
 import { readVideoKey } from "./publisher.js";
-import { askFirst } from "./question.js";
-import { staffCall } from "./staffcall.js";
-import { when } from "./times.js";
+import { askFirst } from "../../common/question.js";
+import { staffCall } from "../office/staffcall.js";
+import { when } from "../../common/times.js";
 
 const URL_LETTERS_MAX = 1_000;
 

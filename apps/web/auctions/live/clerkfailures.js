@@ -1,9 +1,9 @@
 /** The texts for rejected actions of a clerk. Each says what to do next. */
-/** @import { Money } from "./calls.js" */
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { failureText } from "./page.js";
-import { SpacegridError } from "./spacegrid.js";
+/** @import { Money } from "../../../../client/npm/calls.js" */
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
+import { failureText } from "../../common/page.js";
+import { SpacegridError } from "../../../../client/npm/spacegrid.js";
 
 const UNKNOWN_PADDLE = t("No bidder has this paddle number.");
 

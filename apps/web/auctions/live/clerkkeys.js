@@ -1,10 +1,10 @@
 /** The clerk's keys and buttons, and the outcome of each entry. Text that was typed first gives an action its paddle, amount or lot. */
 /**
- * @import { ClerkAction } from "./calls.js"
+ * @import { ClerkAction } from "../../../../client/npm/calls.js"
  * @import { ClerkBook } from "./clerkbook.js"
  * @import { ClerkEntry } from "./clerkdesk.js"
  * @import { Reason } from "./entryqueue.js"
- * @import { Step } from "./livesale.js"
+ * @import { Step } from "../livesale.js"
  * @import { Ring } from "./ring.js"
  * @import { StaffBoard } from "./staffboard.js"
  * @typedef {object} Key
@@ -20,11 +20,11 @@
 import { ClerkDesk, PADDLE_TEXT } from "./clerkdesk.js";
 import { clerkFailureText } from "./clerkfailures.js";
 import { EntryQueue, REACTION_MS, WAITING_MAX } from "./entryqueue.js";
-import { t } from "./language.js";
-import { write } from "./livetext.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
 import { beginsLabel, lotsLabelled } from "./lotlabels.js";
-import { show as money } from "./money.js";
-import { at, codeOf, grid, isOutcomeUnknown, make, Said, say, show } from "./page.js";
+import { show as money } from "../../common/money.js";
+import { at, codeOf, grid, isOutcomeUnknown, make, Said, say, show } from "../../common/page.js";
 import { stepText } from "./ringwords.js";
 import { isOnlineLead } from "./staffboard.js";
 

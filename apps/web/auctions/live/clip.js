@@ -1,19 +1,19 @@
 /** A live lot's clip, with its steps replayed beside it at the times that the log has for them. */
 /**
- * @import { LotPage } from "./calls.js"
+ * @import { LotPage } from "../../../../client/npm/calls.js"
  * @import { Span } from "./clipparts.js"
  * @typedef {{time: number, text: string, price: string, row: HTMLElement}} Entry
  */
-import { lotAddress } from "./addresses.js";
+import { lotAddress } from "../addresses.js";
 import { gapsOf, partsOf, periodsOf, readPart, readSpans } from "./clipparts.js";
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { show as money } from "./money.js";
-import { at, codeOf, failureText, grid, idInAddress, make, say, setTitle, show, startPage } from "./page.js";
-import { asked } from "./paging.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { show as money } from "../../common/money.js";
+import { at, codeOf, failureText, grid, idInAddress, make, say, setTitle, show, startPage } from "../../common/page.js";
+import { asked } from "../../common/paging.js";
 import { writeAmount } from "./ringboard.js";
 import { stepPrice, stepText } from "./ringwords.js";
-import { clockTime, day } from "./times.js";
+import { clockTime, day } from "../../common/times.js";
 import { pause } from "./webrtc.js";
 
 const SECOND_MS = 1_000;

@@ -1,6 +1,6 @@
 /** Works out which parts of a ring's recording make up a lot's clip. All times are Unix times in ms. */
 /**
- * @import { PastStep } from "./calls.js"
+ * @import { PastStep } from "../../../../client/npm/calls.js"
  * @typedef {{from: number, to: number}} Span
  */
 import { fetchMedia, MediaRejection } from "./webrtc.js";

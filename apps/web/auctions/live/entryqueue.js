@@ -3,7 +3,7 @@
  * before it. Each one is either done on the state that it was meant for, or rejected. This module needs no browser.
  */
 /**
- * @import { ClerkAction } from "./calls.js"
+ * @import { ClerkAction } from "../../../../client/npm/calls.js"
  * @typedef {"double" | "dropped" | "full" | "halted" | "overtaken" | "after_failure" | "unconfirmed"} Reason
  * @typedef {{action: ClerkAction, key: string, text: string, lot?: number}} Typed
  * @typedef {object} Progress

@@ -1,21 +1,21 @@
 /** The bidder's room: the video, the current lot, the bid button, and the visitor's own lots. */
-/** @import { LotNow } from "./calls.js" */
-/** @import { Step } from "./livesale.js" */
-import { catalogueAddress, clipAddress, invoiceAddress, lotAddress, ringAddress } from "./addresses.js";
+/** @import { LotNow } from "../../../../client/npm/calls.js" */
+/** @import { Step } from "../livesale.js" */
+import { catalogueAddress, clipAddress, invoiceAddress, lotAddress, ringAddress } from "../addresses.js";
 import { BidButton } from "./bidbutton.js";
-import { refill } from "./elements.js";
-import { isKnown } from "./identity.js";
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { estimateOf } from "./lots.js";
-import { show as money } from "./money.js";
-import { PaddleCard } from "./paddle.js";
-import { at, grid, make, show, startPage, watchOwn } from "./page.js";
+import { refill } from "../../common/elements.js";
+import { isKnown } from "../../accounts/identity.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { estimateOf } from "../lots.js";
+import { show as money } from "../../common/money.js";
+import { PaddleCard } from "../paddle.js";
+import { at, grid, make, show, startPage, watchOwn } from "../../common/page.js";
 import { Player } from "./player.js";
 import { Ring } from "./ring.js";
 import { RingBoard, showPhoto } from "./ringboard.js";
 import { startText } from "./ringwords.js";
-import { showTerms } from "./saleterms.js";
+import { showTerms } from "../saleterms.js";
 
 const MINUTE_MS = 60_000;
 /** The pace until the ring has one of its own. */

@@ -1,8 +1,8 @@
 /** Plays a ring's video: an external stream, or the media server's by WebRTC or else HLS. It retries for as long as it runs. */
 /** @import { Ring } from "./ring.js" */
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { at, grid, make, show } from "./page.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { at, grid, make, show } from "../../common/page.js";
 import { readPlaylist, variantOf } from "./playlist.js";
 import { fetchMedia, MediaRejection, MediaSession, pause, retryMs, waitUntil } from "./webrtc.js";
 

@@ -3,9 +3,9 @@
  * @import { Ring } from "./ring.js"
  * @typedef {{stream: MediaStream, stop?: () => void}} Source
  */
-import { t } from "./language.js";
-import { at, failureText, grid, Said, say, show } from "./page.js";
-import { staffCall } from "./staffcall.js";
+import { t } from "../../common/language.js";
+import { at, failureText, grid, Said, say, show } from "../../common/page.js";
+import { staffCall } from "../office/staffcall.js";
 import { startTestPicture } from "./testpicture.js";
 import { MediaRejection, MediaSession, pause, retryMs } from "./webrtc.js";
 

@@ -1,18 +1,18 @@
 /** The state of one ring of a live sale: its latest lot, its queue and its notices. The sale's subscription keeps it current. */
 /**
- * @import { LotPage, Money, QueuedLot, RingNotices, RingStatus } from "./calls.js"
- * @import { Step } from "./livesale.js"
+ * @import { LotPage, Money, QueuedLot, RingNotices, RingStatus } from "../../../../client/npm/calls.js"
+ * @import { Step } from "../livesale.js"
  * @typedef {object} RingListener
  * @property {() => void} onChange
  * @property {(step: Step) => void} [onStep] receives the steps of this ring's lots, before `onChange`
  */
-import { t } from "./language.js";
-import { LiveSale } from "./livesale.js";
-import { isCalled } from "./lots.js";
-import { at, codeOf, failureText, grid, idInAddress, say, sayForNow } from "./page.js";
-import { asked } from "./paging.js";
-import { rereading } from "./rereading.js";
-import { staffCall } from "./staffcall.js";
+import { t } from "../../common/language.js";
+import { LiveSale } from "../livesale.js";
+import { isCalled } from "../lots.js";
+import { at, codeOf, failureText, grid, idInAddress, say, sayForNow } from "../../common/page.js";
+import { asked } from "../../common/paging.js";
+import { rereading } from "../../common/rereading.js";
+import { staffCall } from "../office/staffcall.js";
 
 /** A step reaches all watchers at once, so the queries that can wait are spread over this time. */
 const SPREAD_MS = 3_000;

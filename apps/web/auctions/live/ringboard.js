@@ -1,10 +1,10 @@
 /** The elements that the console, the bidder's room and the screens share: the lot, its price and phase, and the auctioneer's message. */
 /** @import { Ring } from "./ring.js" */
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { show as money } from "./money.js";
-import { at, Countdown, setTitle, show } from "./page.js";
-import { photo } from "./photos.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { show as money } from "../../common/money.js";
+import { at, Countdown, setTitle, show } from "../../common/page.js";
+import { photo } from "../../common/photos.js";
 import { leaderText, phaseText, priceLabel } from "./ringwords.js";
 
 const SECOND_MS = 1_000;

@@ -1,11 +1,11 @@
 /** The texts for a live lot's phase, leader and steps. */
-/** @import { BidChannel, LotNow, PastStep } from "./calls.js" */
+/** @import { BidChannel, LotNow, PastStep } from "../../../../client/npm/calls.js" */
 /** @import { Ring } from "./ring.js" */
-import { t } from "./language.js";
-import { eventText } from "./lotwords.js";
-import { show as money } from "./money.js";
-import { grid } from "./page.js";
-import { moment } from "./times.js";
+import { t } from "../../common/language.js";
+import { eventText } from "../lotwords.js";
+import { show as money } from "../../common/money.js";
+import { grid } from "../../common/page.js";
+import { moment } from "../../common/times.js";
 
 /** @type {Record<BidChannel, string>} */
 const CHANNELS = { absentee: t("Absentee bid"), floor: t("Floor bid"), phone: t("Phone bid"), online: t("Online bid") };

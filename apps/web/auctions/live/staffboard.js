@@ -1,12 +1,12 @@
 /** The elements that only the console and the auctioneer's screen have: the reserve, the alert for online bids, and a late bid. */
-/** @import { Step } from "./livesale.js" */
+/** @import { Step } from "../livesale.js" */
 /** @import { Ring } from "./ring.js" */
-import { t } from "./language.js";
-import { write } from "./livetext.js";
-import { estimateOf } from "./lots.js";
-import { show as money } from "./money.js";
-import { offerToManage } from "./ownpage.js";
-import { at, grid, say, show } from "./page.js";
+import { t } from "../../common/language.js";
+import { write } from "../../common/livetext.js";
+import { estimateOf } from "../lots.js";
+import { show as money } from "../../common/money.js";
+import { offerToManage } from "../../common/ownpage.js";
+import { at, grid, say, show } from "../../common/page.js";
 import { RingBoard } from "./ringboard.js";
 
 const FLASH_MS = 900;

@@ -1,8 +1,8 @@
 /** Asks the media server whether the ring's stream arrives and is recorded. It works for every source, also for OBS. */
 /** @import { Ring } from "./ring.js" */
 import { readSpans } from "./clipparts.js";
-import { t } from "./language.js";
-import { at, grid, say } from "./page.js";
+import { t } from "../../common/language.js";
+import { at, grid, say } from "../../common/page.js";
 import { fetchMedia, MediaRejection, pause } from "./webrtc.js";
 
 const CHECK_MS = 3_000;

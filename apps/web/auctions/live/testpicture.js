@@ -1,7 +1,7 @@
 /** A test picture with the grid's clock, in digits and as a bar code, for checking the delay of a stream and the timing of a clip. */
-import { t } from "./language.js";
-import { grid, make } from "./page.js";
-import { clockTime } from "./times.js";
+import { t } from "../../common/language.js";
+import { grid, make } from "../../common/page.js";
+import { clockTime } from "../../common/times.js";
 
 const [WIDTH, HEIGHT] = [640, 360];
 const FRAMES_PER_S = 15;

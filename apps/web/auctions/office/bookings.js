@@ -1,14 +1,14 @@
 /** The dialog for money that the staff records by hand, and the amounts that its counter-entries can have. */
 /**
- * @import { Money, RecordedPayment } from "./calls.js"
+ * @import { Money, RecordedPayment } from "../../../../client/npm/calls.js"
  * @import { Office } from "./office.js"
  */
-import { isNothing } from "./costs.js";
-import { negated, PAYMENT_METHODS } from "./documents.js";
-import { choiceField, moneyField, textField } from "./fields.js";
-import { t } from "./language.js";
-import { isBelow, show as money, sum } from "./money.js";
-import { askFirst } from "./question.js";
+import { isNothing } from "../costs.js";
+import { negated, PAYMENT_METHODS } from "../documents.js";
+import { choiceField, moneyField, textField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { isBelow, show as money, sum } from "../../common/money.js";
+import { askFirst } from "../../common/question.js";
 import { CODE_LETTERS_MAX } from "./salefields.js";
 
 /** @param {Money} amount */

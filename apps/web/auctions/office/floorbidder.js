@@ -1,10 +1,10 @@
 /** Registers a bidder without an account at the sale's desk. The office and the clerk's console both offer it. */
-import { BillingFields, HandoverChoice } from "./billing.js";
-import { textField, wholeField } from "./fields.js";
-import { isMail } from "./forms.js";
-import { t } from "./language.js";
-import { say } from "./page.js";
-import { askFirst } from "./question.js";
+import { BillingFields, HandoverChoice } from "../../payments/billing.js";
+import { textField, wholeField } from "../../common/fields.js";
+import { isMail } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
+import { say } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
 import { staffCall } from "./staffcall.js";
 
 export const PADDLE_NUMBER_MAX = 999_999;

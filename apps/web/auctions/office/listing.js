@@ -7,8 +7,8 @@
  * @template Row
  * @typedef {{name: string, cell: (row: Row) => Content[], isNumber?: boolean}} Column
  */
-import { answerOf, at, make, show } from "./elements.js";
-import { locale, t } from "./language.js";
+import { answerOf, at, make, show } from "../../common/elements.js";
+import { locale, t } from "../../common/language.js";
 
 const PAGE_ROWS = 100;
 

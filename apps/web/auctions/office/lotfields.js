@@ -1,6 +1,6 @@
 /** The names of a lot's fields, for the import's preview and the log of corrections. */
-/** @import { LotField } from "./calls.js" */
-import { t } from "./language.js";
+/** @import { LotField } from "../../../../client/npm/calls.js" */
+import { t } from "../../common/language.js";
 
 /** @type {Record<LotField | "label", string>} */
 const NAMES = {

@@ -1,21 +1,21 @@
 /** The form that adds or edits a lot. It sends only the edited fields. */
 /**
- * @import { LotPage, LotsEdited, NewLot } from "./calls.js"
- * @import { Unit } from "./fields.js"
+ * @import { LotPage, LotsEdited, NewLot } from "../../../../client/npm/calls.js"
+ * @import { Unit } from "../../common/fields.js"
  * @import { Office } from "./office.js"
  */
-import { beside, choiceField, folded, moneyField, textField, timeField, wholeField } from "./fields.js";
-import { Mistake } from "./forms.js";
-import { t } from "./language.js";
+import { beside, choiceField, folded, moneyField, textField, timeField, wholeField } from "../../common/fields.js";
+import { Mistake } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
 import { lotFieldName } from "./lotfields.js";
-import { LotPictures } from "./lotpictures.js";
-import { isUnfinished } from "./lots.js";
-import { isBelow } from "./money.js";
+import { LotPictures } from "../../common/lotpictures.js";
+import { isUnfinished } from "../lots.js";
+import { isBelow } from "../../common/money.js";
 import { send } from "./officecalls.js";
-import { tick } from "./organiserrows.js";
-import { codeOf, make, show } from "./page.js";
+import { tick } from "../../ticketing/organiser/organiserrows.js";
+import { codeOf, make, show } from "../../common/page.js";
 import { findUser, userName } from "./people.js";
-import { askFirst } from "./question.js";
+import { askFirst } from "../../common/question.js";
 import { asEdit, checkVatNumber, CODE_LETTERS_MAX, DESCRIPTION_LETTERS_MAX, rateField, TAX_RULES, taxesFields, tiersField, trackChanges } from "./salefields.js";
 
 const LABEL_LETTERS_MAX = 20;

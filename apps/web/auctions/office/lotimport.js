@@ -1,25 +1,25 @@
 /** Imports lots from a spreadsheet: the gateway reads the file, a dry run previews the changes, and only then are they saved. */
 /**
- * @import { Calls, LotChange, LotEdit, LotsEdited } from "./calls.js"
+ * @import { Calls, LotChange, LotEdit, LotsEdited } from "../../../../client/npm/calls.js"
  * @import { Office } from "./office.js"
  * @typedef {Calls["read_lots"]["answer"]} Sheet
  * @typedef {Sheet["lots"][number]} SheetLot
  * @typedef {{lot: SheetLot, change: LotChange}} Planned
  * @typedef {{sheet: Sheet, planned: Planned[]}} Plan
  */
-import { beside, choiceField, folded, moneyField, textField } from "./fields.js";
-import { Mistake } from "./forms.js";
-import { t } from "./language.js";
+import { beside, choiceField, folded, moneyField, textField } from "../../common/fields.js";
+import { Mistake } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
 import { lotFieldName } from "./lotfields.js";
-import { uploadPicture } from "./lotpictures.js";
-import { badgeOf } from "./lots.js";
-import { show as money } from "./money.js";
+import { uploadPicture } from "../../common/lotpictures.js";
+import { badgeOf } from "../lots.js";
+import { show as money } from "../../common/money.js";
 import { batches, send } from "./officecalls.js";
-import { tick } from "./organiserrows.js";
-import { codeOf, failureText, grid, make, Said, say, show } from "./page.js";
-import { askFirst } from "./question.js";
+import { tick } from "../../ticketing/organiser/organiserrows.js";
+import { codeOf, failureText, grid, make, Said, say, show } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
 import { checkVatNumber } from "./salefields.js";
-import { base64Of } from "./upload.js";
+import { base64Of } from "../../common/upload.js";
 
 const FILE_MB_MAX = 8;
 const READING_MS_MAX = 120_000;

@@ -1,8 +1,8 @@
 /** A sale's live overview. Sellers see their own lots; the staff see all lots, and run the sale from here. */
 /**
- * @import { ConsignorLine, Correction, InvoicePage, LotNow, Money, PaddleLine, SaleAccount, SaleHead, SoldLot } from "./calls.js"
- * @import { Unit } from "./fields.js"
- * @import { SaleEvents, Subscription } from "./spacegrid.js"
+ * @import { ConsignorLine, Correction, InvoicePage, LotNow, Money, PaddleLine, SaleAccount, SaleHead, SoldLot } from "../../../../client/npm/calls.js"
+ * @import { Unit } from "../../common/fields.js"
+ * @import { SaleEvents, Subscription } from "../../../../client/npm/spacegrid.js"
  * @typedef {object} Office the page's interface for its lists and forms
  * @property {string} saleId
  * @property {() => SaleHead} sale
@@ -14,27 +14,27 @@
  * @property {() => Promise<void>} readSellers
  * @property {(question: () => Promise<boolean>) => void} run opens a dialog, and shows its result
  */
-import { catalogueAddress, ringAddress } from "./addresses.js";
-import { isNothing } from "./costs.js";
-import { refill } from "./elements.js";
+import { catalogueAddress, ringAddress } from "../addresses.js";
+import { isNothing } from "../costs.js";
+import { refill } from "../../common/elements.js";
 import { askFloorBidder } from "./floorbidder.js";
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 import { askLot } from "./lotform.js";
 import { askImport } from "./lotimport.js";
-import { isUnfinished, ringsOf } from "./lots.js";
-import { digitsOf, less, show as money, sum } from "./money.js";
+import { isUnfinished, ringsOf } from "../lots.js";
+import { digitsOf, less, show as money, sum } from "../../common/money.js";
 import { send } from "./officecalls.js";
 import { invoiceListing } from "./officeinvoices.js";
 import { correctionListing } from "./officelog.js";
 import { lotListing } from "./officelots.js";
 import { paddleListing } from "./officepaddles.js";
 import { sellerListing, sellerName } from "./officesellers.js";
-import { ask, offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
-import { at, codeOf, failureText, grid, idInAddress, make, Said, say, sayForNow, setTitle, show, watchOwn } from "./page.js";
+import { ask, offerToManage, sayProblem, startOwnPage, withRole } from "../../common/ownpage.js";
+import { at, codeOf, failureText, grid, idInAddress, make, Said, say, sayForNow, setTitle, show, watchOwn } from "../../common/page.js";
 import { PagedRows } from "./pagedrows.js";
 import { readNames, userName } from "./people.js";
-import { askFirst } from "./question.js";
-import { rereading } from "./rereading.js";
+import { askFirst } from "../../common/question.js";
+import { rereading } from "../../common/rereading.js";
 import { askPostpone, askTerms } from "./saleform.js";
 import { lastEndText, SALE_STAGES } from "./salestages.js";
 import { showStatements, statementAddress } from "./statements.js";

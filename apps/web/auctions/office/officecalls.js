@@ -1,7 +1,7 @@
 /** Requests of the office. They use HTTP, which alone carries the manager role of mode `trusted`. */
-import { t } from "./language.js";
-import { grid, Said } from "./page.js";
-import { SpacegridError } from "./spacegrid.js";
+import { t } from "../../common/language.js";
+import { grid, Said } from "../../common/page.js";
+import { SpacegridError } from "../../../../client/npm/spacegrid.js";
 
 const BATCH_ITEMS_MAX = 100;
 /** The gateway accepts 256 KiB. */

@@ -1,24 +1,24 @@
 /** A sale's invoices, for its staff: payments, due dates, corrections, handover, disputes and credit notes. */
 /**
- * @import { InvoicePage, Money } from "./calls.js"
+ * @import { InvoicePage, Money } from "../../../../client/npm/calls.js"
  * @import { Action } from "./listing.js"
  * @import { Office } from "./office.js"
  */
-import { invoiceAddress } from "./addresses.js";
+import { invoiceAddress } from "../addresses.js";
 import { askBooking, reversalOf } from "./bookings.js";
-import { INVOICE_STATES } from "./documents.js";
-import { textField, timeField } from "./fields.js";
-import { Mistake } from "./forms.js";
-import { askCorrection } from "./invoicecorrection.js";
-import { t } from "./language.js";
+import { INVOICE_STATES } from "../documents.js";
+import { textField, timeField } from "../../common/fields.js";
+import { Mistake } from "../../accounts/forms.js";
+import { askCorrection } from "../invoicecorrection.js";
+import { t } from "../../common/language.js";
 import { aside, Listing } from "./listing.js";
-import { badgeOf } from "./lots.js";
-import { show as money } from "./money.js";
+import { badgeOf } from "../lots.js";
+import { show as money } from "../../common/money.js";
 import { send } from "./officecalls.js";
-import { isManager, withRole } from "./ownpage.js";
-import { grid, make } from "./page.js";
-import { askFirst } from "./question.js";
-import { day } from "./times.js";
+import { isManager, withRole } from "../../common/ownpage.js";
+import { grid, make } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
+import { day } from "../../common/times.js";
 
 /** @param {InvoicePage} page */
 const buyerOf = ({ invoice, billing }) => [t("Paddle {number}", { number: invoice.paddle }), billing?.name].filter(Boolean).join(" · ");

@@ -1,18 +1,18 @@
 /** The log of corrections to a published sale, newest first. */
 /**
- * @import { Correction, CorrectionKind } from "./calls.js"
+ * @import { Correction, CorrectionKind } from "../../../../client/npm/calls.js"
  * @import { Office } from "./office.js"
  */
-import { invoiceAddress, lotAddress } from "./addresses.js";
-import { t } from "./language.js";
+import { invoiceAddress, lotAddress } from "../addresses.js";
+import { t } from "../../common/language.js";
 import { aside, Listing } from "./listing.js";
 import { lotFieldName } from "./lotfields.js";
-import { show as money } from "./money.js";
+import { show as money } from "../../common/money.js";
 import { sellerName } from "./officesellers.js";
-import { withRole } from "./ownpage.js";
-import { make } from "./page.js";
+import { withRole } from "../../common/ownpage.js";
+import { make } from "../../common/page.js";
 import { userName } from "./people.js";
-import { clockTime, day } from "./times.js";
+import { clockTime, day } from "../../common/times.js";
 
 /** @type {Record<CorrectionKind, string>} */
 const KINDS = {

@@ -1,23 +1,23 @@
 /** The live table of a sale's lots, and the staff's actions on a lot. */
 /**
- * @import { LotAct, LotPage, SoldLot } from "./calls.js"
+ * @import { LotAct, LotPage, SoldLot } from "../../../../client/npm/calls.js"
  * @import { Column } from "./listing.js"
  * @import { Office } from "./office.js"
  */
-import { lotAddress } from "./addresses.js";
-import { moneyField, wholeField } from "./fields.js";
+import { lotAddress } from "../addresses.js";
+import { moneyField, wholeField } from "../../common/fields.js";
 import { PADDLE_NUMBER_MAX } from "./floorbidder.js";
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 import { aside, Listing } from "./listing.js";
 import { askLot } from "./lotform.js";
-import { badgeOf, isUnfinished, stateBadge } from "./lots.js";
-import { show as money, sum } from "./money.js";
+import { badgeOf, isUnfinished, stateBadge } from "../lots.js";
+import { show as money, sum } from "../../common/money.js";
 import { send } from "./officecalls.js";
 import { askBuyer, askSale, askWrittenBid, lotName as nameOf } from "./officeresults.js";
-import { ask } from "./ownpage.js";
-import { codeOf, grid, make } from "./page.js";
-import { askFirst } from "./question.js";
-import { clockTime, day } from "./times.js";
+import { ask } from "../../common/ownpage.js";
+import { codeOf, grid, make } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
+import { clockTime, day } from "../../common/times.js";
 
 /** @type {Record<LotAct, {verb: string, text: string}>} */
 const ACTS = {

@@ -1,19 +1,19 @@
 /** A sale's bidders, for its staff: contacts, reputation, approval, limits and tax exemptions. */
 /**
- * @import { DepositState, Exemption, PaddleLine } from "./calls.js"
+ * @import { DepositState, Exemption, PaddleLine } from "../../../../client/npm/calls.js"
  * @import { Office } from "./office.js"
  */
-import { isNothing } from "./costs.js";
-import { choiceField, moneyField } from "./fields.js";
-import { t } from "./language.js";
+import { isNothing } from "../costs.js";
+import { choiceField, moneyField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
 import { aside, Listing } from "./listing.js";
-import { badgeOf } from "./lots.js";
-import { show as money } from "./money.js";
+import { badgeOf } from "../lots.js";
+import { show as money } from "../../common/money.js";
 import { send } from "./officecalls.js";
 import { askPayment } from "./officeinvoices.js";
-import { ask } from "./ownpage.js";
-import { make } from "./page.js";
-import { askFirst } from "./question.js";
+import { ask } from "../../common/ownpage.js";
+import { make } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
 
 /** @type {Record<DepositState, string>} */
 const DEPOSITS = {

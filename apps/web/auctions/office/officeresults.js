@@ -1,17 +1,17 @@
 /** The desk's dialogs that name a paddle for a lot: a written bid, a change of buyer, and a sale after the bidding. */
 /**
- * @import { LotBidTaken, SalePaddles, SoldLot } from "./calls.js"
+ * @import { LotBidTaken, SalePaddles, SoldLot } from "../../../../client/npm/calls.js"
  * @import { Office } from "./office.js"
  */
-import { BillingFields } from "./billing.js";
-import { moneyField, textField, wholeField } from "./fields.js";
+import { BillingFields } from "../../payments/billing.js";
+import { moneyField, textField, wholeField } from "../../common/fields.js";
 import { PADDLE_NUMBER_MAX } from "./floorbidder.js";
-import { t } from "./language.js";
-import { isBelow, show as money } from "./money.js";
+import { t } from "../../common/language.js";
+import { isBelow, show as money } from "../../common/money.js";
 import { send } from "./officecalls.js";
-import { ask } from "./ownpage.js";
-import { at, codeOf, make, Said, say, show } from "./page.js";
-import { askFirst } from "./question.js";
+import { ask } from "../../common/ownpage.js";
+import { at, codeOf, make, Said, say, show } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
 
 /** @param {SoldLot} row */
 export const lotName = ({ lot }) => `${t("Lot {label}", { label: lot.label })} · ${lot.title}`;

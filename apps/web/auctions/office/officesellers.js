@@ -1,28 +1,28 @@
 /** A sale's sellers, for its staff: their details, their statements, and the payout list. */
 /**
- * @import { ConsignorLine, Money, StatementsIssued } from "./calls.js"
+ * @import { ConsignorLine, Money, StatementsIssued } from "../../../../client/npm/calls.js"
  * @import { Action } from "./listing.js"
  * @import { Office } from "./office.js"
  */
 import { askBooking, ifPositive, reversalOf } from "./bookings.js";
-import { isNothing, percentText } from "./costs.js";
-import { negated, PAYMENT_METHODS } from "./documents.js";
-import { saveTable } from "./download.js";
-import { beside, choiceField, folded, moneyField, textField } from "./fields.js";
-import { Mistake } from "./forms.js";
-import { languages, t } from "./language.js";
+import { isNothing, percentText } from "../costs.js";
+import { negated, PAYMENT_METHODS } from "../documents.js";
+import { saveTable } from "../../common/download.js";
+import { beside, choiceField, folded, moneyField, textField } from "../../common/fields.js";
+import { Mistake } from "../../accounts/forms.js";
+import { languages, t } from "../../common/language.js";
 import { aside, Listing, toolButton } from "./listing.js";
-import { badgeOf } from "./lots.js";
-import { isBelow, show as money, sum } from "./money.js";
+import { badgeOf } from "../lots.js";
+import { isBelow, show as money, sum } from "../../common/money.js";
 import { batches, send } from "./officecalls.js";
-import { tick } from "./organiserrows.js";
-import { withRole } from "./ownpage.js";
-import { make, show } from "./page.js";
+import { tick } from "../../ticketing/organiser/organiserrows.js";
+import { withRole } from "../../common/ownpage.js";
+import { make, show } from "../../common/page.js";
 import { userName } from "./people.js";
-import { askFirst } from "./question.js";
+import { askFirst } from "../../common/question.js";
 import { asEdit, bankFields, CODE_LETTERS_MAX, COMMISSION_PERCENT_MAX, tiersField, trackChanges } from "./salefields.js";
 import { statementAddress } from "./statements.js";
-import { day } from "./times.js";
+import { day } from "../../common/times.js";
 
 const ADDRESS_LETTERS_MAX = 500;
 

@@ -1,9 +1,9 @@
 /** The names of a sale's staff and of its sellers who have an account. */
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 import { send } from "./officecalls.js";
-import { ask } from "./ownpage.js";
-import { codeOf, Said } from "./page.js";
-import { isNumber } from "./paying.js";
+import { ask } from "../../common/ownpage.js";
+import { codeOf, Said } from "../../common/page.js";
+import { isNumber } from "../../payments/paying.js";
 
 /** By user ID. @type {Map<string, string>} */
 const names = new Map();

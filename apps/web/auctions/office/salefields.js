@@ -1,13 +1,13 @@
 /** Fields that the forms of a sale, a lot and a seller share. */
 /**
- * @import { BankAccount, BidStep, LotEdit, MarginGoods, Money, PremiumTier, SaleHead, TaxDebtor, Taxes, TaxRate, TaxRule } from "./calls.js"
- * @import { Field, Unit } from "./fields.js"
+ * @import { BankAccount, BidStep, LotEdit, MarginGoods, Money, PremiumTier, SaleHead, TaxDebtor, Taxes, TaxRate, TaxRule } from "../../../../client/npm/calls.js"
+ * @import { Field, Unit } from "../../common/fields.js"
  */
-import { beside, choiceField, moneyField, percentField, textField } from "./fields.js";
-import { t } from "./language.js";
-import { isBelow, toText } from "./money.js";
-import { FieldRows } from "./organiserrows.js";
-import { make, Said } from "./page.js";
+import { beside, choiceField, moneyField, percentField, textField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { isBelow, toText } from "../../common/money.js";
+import { FieldRows } from "../../ticketing/organiser/organiserrows.js";
+import { make, Said } from "../../common/page.js";
 
 export const DESCRIPTION_LETTERS_MAX = 10_000;
 export const CODE_LETTERS_MAX = 140;

@@ -1,19 +1,19 @@
 /** The form of a sale's terms. Only edited fields are applied, and to the terms as they are saved at that moment. */
 /**
- * @import { DrawWeight, SaleHead, SaleTerms } from "./calls.js"
- * @import { Unit } from "./fields.js"
+ * @import { DrawWeight, SaleHead, SaleTerms } from "../../../../client/npm/calls.js"
+ * @import { Unit } from "../../common/fields.js"
  */
-import { beside, choiceField, folded, moneyField, textField, timeField, wholeField } from "./fields.js";
-import { attempt } from "./forms.js";
-import { DAY_S, issuerFields, paymentPeriodField } from "./issuerfields.js";
-import { t } from "./language.js";
-import { usualDigits } from "./money.js";
+import { beside, choiceField, folded, moneyField, textField, timeField, wholeField } from "../../common/fields.js";
+import { attempt } from "../../accounts/forms.js";
+import { DAY_S, issuerFields, paymentPeriodField } from "../issuerfields.js";
+import { t } from "../../common/language.js";
+import { usualDigits } from "../../common/money.js";
 import { send } from "./officecalls.js";
-import { FieldRows, tick } from "./organiserrows.js";
-import { ask } from "./ownpage.js";
-import { grid, make, show } from "./page.js";
+import { FieldRows, tick } from "../../ticketing/organiser/organiserrows.js";
+import { ask } from "../../common/ownpage.js";
+import { grid, make, show } from "../../common/page.js";
 import { findUser, userName } from "./people.js";
-import { askFirst } from "./question.js";
+import { askFirst } from "../../common/question.js";
 import { bankFields, COMMISSION_PERCENT_MAX, DESCRIPTION_LETTERS_MAX, incrementsField, rateField, TABLE_ROWS_MAX, TAX_RULES, taxesFields, tiersField, trackChanges } from "./salefields.js";
 
 const STAFF_MAX = 50;

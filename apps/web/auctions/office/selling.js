@@ -1,14 +1,14 @@
 /** The sales that the visitor manages or sells in. Hosts create a new sale here. */
-/** @import { OwnSale, OwnSales, SaleHead, SaleList } from "./calls.js" */
-/** @import { Page } from "./spacegrid.js" */
-import { sellingAddress } from "./addresses.js";
-import { offerArchived } from "./archived.js";
-import { t } from "./language.js";
-import { ask, isHost, offerToManage, startOwnPage, withRole } from "./ownpage.js";
-import { at, grid, show } from "./page.js";
+/** @import { OwnSale, OwnSales, SaleHead, SaleList } from "../../../../client/npm/calls.js" */
+/** @import { Page } from "../../../../client/npm/spacegrid.js" */
+import { sellingAddress } from "../addresses.js";
+import { offerArchived } from "../../common/archived.js";
+import { t } from "../../common/language.js";
+import { ask, isHost, offerToManage, startOwnPage, withRole } from "../../common/ownpage.js";
+import { at, grid, show } from "../../common/page.js";
 import { askNewSale } from "./saleform.js";
 import { lastEndText, SALE_STAGES } from "./salestages.js";
-import { row } from "./standings.js";
+import { row } from "../standings.js";
 
 /** @param {SaleHead} sale @param {number} count of the visitor's lots */
 function saleRow(sale, count) {

@@ -1,6 +1,6 @@
 /** Calls of a sale whose result depends on whether the caller is its staff. */
-import { ask, isStatedManager } from "./ownpage.js";
-import { grid } from "./page.js";
+import { ask, isStatedManager } from "../../common/ownpage.js";
+import { grid } from "../../common/page.js";
 
 const QUERIES = ["rings", "lot", "sale_paddles"];
 

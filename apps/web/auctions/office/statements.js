@@ -1,14 +1,14 @@
 /** Sellers' statements as documents, each on its own sheet. A statement is also the invoice for the commission. */
-/** @import { Catalogue, Money, SaleTerms, Settlement, StatementLine, StatementPage } from "./calls.js" */
-import { sellingAddress } from "./addresses.js";
-import { isNothing, percentText } from "./costs.js";
-import { bankPairs, documentTable, negated, pair, partyPart, total } from "./documents.js";
-import { MARGIN_SCHEMES } from "./invoicetaxes.js";
-import { t } from "./language.js";
-import { less, show as money } from "./money.js";
-import { ask, withRole } from "./ownpage.js";
-import { at, codeOf, make, Said, setTitle } from "./page.js";
-import { day } from "./times.js";
+/** @import { Catalogue, Money, SaleTerms, Settlement, StatementLine, StatementPage } from "../../../../client/npm/calls.js" */
+import { sellingAddress } from "../addresses.js";
+import { isNothing, percentText } from "../costs.js";
+import { bankPairs, documentTable, negated, pair, partyPart, total } from "../documents.js";
+import { MARGIN_SCHEMES } from "../invoicetaxes.js";
+import { t } from "../../common/language.js";
+import { less, show as money } from "../../common/money.js";
+import { ask, withRole } from "../../common/ownpage.js";
+import { at, codeOf, make, Said, setTitle } from "../../common/page.js";
+import { day } from "../../common/times.js";
 
 const READS_AT_A_TIME = 4;
 

@@ -1,9 +1,9 @@
 /** The activity tab: an event's orders that need attention, and its activity log. */
-/** @import { BuyerName, DeedKind, EventDeed, EventOrders, FoundOrders, Order } from "./calls.js" */
+/** @import { BuyerName, DeedKind, EventDeed, EventOrders, FoundOrders, Order } from "../../../../client/npm/calls.js" */
 import { showOrders } from "./boxorder.js";
 import { ask, may, number, redraw, shortTime, stand } from "./boxstand.js";
-import { t } from "./language.js";
-import { at, make, show } from "./page.js";
+import { t } from "../../common/language.js";
+import { at, make, show } from "../../common/page.js";
 
 /** Buyer names are looked up for at most this many orders that need attention. The rest are shown without a name. */
 const NAMED_MAX = 20;

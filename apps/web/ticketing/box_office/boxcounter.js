@@ -5,7 +5,7 @@
  *                  └─► refused          └─► doubt: no response. Only the same sale can be resent, with the same idempotency key.
  */
 /**
- * @import { CounterSale, FoundOrders, Money, Order } from "./calls.js"
+ * @import { CounterSale, FoundOrders, Money, Order } from "../../../../client/npm/calls.js"
  * @typedef {"empty" | "asking" | "refused" | "ready" | "selling" | "doubt"} State
  * @typedef {{body: object, key: string, sinceMs: number, offer: CounterSale, change: Money | null}} Sending
  */
@@ -14,12 +14,12 @@ import { placesName } from "./boxhall.js";
 import { showOrders } from "./boxorder.js";
 import { ask, eventId, isToday, lookAgain, trying } from "./boxstand.js";
 import { clearWish, readWish, showChoices, startWish } from "./boxwish.js";
-import { Mistake } from "./forms.js";
-import { t } from "./language.js";
-import { digitsOf, isBelow, less, show as money, typed, withoutSign } from "./money.js";
-import { at, codeOf, failureText, grid, make, say, show } from "./page.js";
-import { Doubt, newKey, SpacegridError } from "./spacegrid.js";
-import { device, store, stored, tab } from "./storage.js";
+import { Mistake } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
+import { digitsOf, isBelow, less, show as money, typed, withoutSign } from "../../common/money.js";
+import { at, codeOf, failureText, grid, make, say, show } from "../../common/page.js";
+import { Doubt, newKey, SpacegridError } from "../../../../client/npm/spacegrid.js";
+import { device, store, stored, tab } from "../../common/storage.js";
 
 const PATH = "/v1/shows/counter";
 /** Debounce delay, so that not every keystroke triggers a dry run. */

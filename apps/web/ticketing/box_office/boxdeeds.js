@@ -1,15 +1,15 @@
 /** Staff actions on an order. Any action that sends an email or moves money asks for confirmation first. */
-/** @import { EventOrders, GivenBack, Order, OrderTicket, Refund } from "./calls.js" */
-/** @import { HallPicker } from "./hallpicker.js" */
+/** @import { EventOrders, GivenBack, Order, OrderTicket, Refund } from "../../../../client/npm/calls.js" */
+/** @import { HallPicker } from "../hall/hallpicker.js" */
 import { followHall, isToBeHad, newHall, placeName, typedLabel } from "./boxhall.js";
 import { ask, done, eventId, order as command, stand } from "./boxstand.js";
-import { save } from "./download.js";
-import { choiceField, moneyField, textField } from "./fields.js";
-import { t } from "./language.js";
-import { digitsOf, isBelow, less, show as money, sum } from "./money.js";
-import { grid, make, Said } from "./page.js";
-import { orderNumber, shortOf } from "./paying.js";
-import { askFirst } from "./question.js";
+import { save } from "../../common/download.js";
+import { choiceField, moneyField, textField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { digitsOf, isBelow, less, show as money, sum } from "../../common/money.js";
+import { grid, make, Said } from "../../common/page.js";
+import { orderNumber, shortOf } from "../../payments/paying.js";
+import { askFirst } from "../../common/question.js";
 
 /** The tickets that the buyer has not transferred. @param {Order} order */
 export const ownTickets = ({ tickets = [], buyer }) => tickets.filter(({ passed_to: to }) => !to || to.user === buyer);

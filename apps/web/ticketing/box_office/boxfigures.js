@@ -1,11 +1,11 @@
 /** The dashboard's overview tab: revenue, ticket sales and check-ins, with charts. */
-/** @import { EventFigures, FiguresOverTime, Money, PaidBy } from "./calls.js" */
+/** @import { EventFigures, FiguresOverTime, Money, PaidBy } from "../../../../client/npm/calls.js" */
 import { ask, dayAndTime, figure, number, redraw, stand } from "./boxstand.js";
-import { barChart, spanChart } from "./chart.js";
-import { locale, t } from "./language.js";
-import { less, show as money } from "./money.js";
-import { at } from "./page.js";
-import { exactly } from "./times.js";
+import { barChart, spanChart } from "../../common/chart.js";
+import { locale, t } from "../../common/language.js";
+import { less, show as money } from "../../common/money.js";
+import { at } from "../../common/page.js";
+import { exactly } from "../../common/times.js";
 
 /** With fewer columns, a single sale would fill the chart. */
 const COLUMNS_MIN = 12;

@@ -1,12 +1,12 @@
 /** The event's hall for staff: seat names and seat pickers, kept in sync with the layout and the seat states. */
-/** @import { EventEvents, Subscription } from "./spacegrid.js" */
-/** @import { Hall, Seat } from "./venue.js" */
+/** @import { EventEvents, Subscription } from "../../../../client/npm/spacegrid.js" */
+/** @import { Hall, Seat } from "../hall/venue.js" */
 import { eventId, stand } from "./boxstand.js";
-import { HallPicker } from "./hallpicker.js";
-import { grid } from "./page.js";
-import { seatName } from "./paying.js";
-import { seatsWords, seatWords } from "./seatwords.js";
-import { Venue } from "./venue.js";
+import { HallPicker } from "../hall/hallpicker.js";
+import { grid } from "../../common/page.js";
+import { seatName } from "../../payments/paying.js";
+import { seatsWords, seatWords } from "../hall/seatwords.js";
+import { Venue } from "../hall/venue.js";
 
 /** The counter's picker and the picker for seat changes. @type {HallPicker[]} */
 const pickers = [];

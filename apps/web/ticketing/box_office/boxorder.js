@@ -1,17 +1,17 @@
 /** The staff view of an order: buyer, seats, payment problems and the permitted actions. */
 /**
- * @import { BuyerName, DisputeState, Order, OrderTicket, Stage } from "./calls.js"
- * @import { RefundWords } from "./paying.js"
+ * @import { BuyerName, DisputeState, Order, OrderTicket, Stage } from "../../../../client/npm/calls.js"
+ * @import { RefundWords } from "../../payments/paying.js"
  */
 import { isOwedAtCounter, move, ownTickets, printSome, refund, refundable, refundPart, reopenRefund, send, sendMoneyAgain, settle, ticketName } from "./boxdeeds.js";
 import { WAYS } from "./boxfigures.js";
 import { placeName } from "./boxhall.js";
 import { lookAgain, may, redraw, shortTime, stand, trying } from "./boxstand.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { grid, make } from "./page.js";
-import { orderNumber, refundText, shortOf, wordsFor } from "./paying.js";
-import { mayHaveInvoice, openInvoice } from "./ticketinvoice.js";
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
+import { grid, make } from "../../common/page.js";
+import { orderNumber, refundText, shortOf, wordsFor } from "../../payments/paying.js";
+import { mayHaveInvoice, openInvoice } from "../shop/ticketinvoice.js";
 
 /** @type {Record<Stage, string>} */
 const STAGES = {

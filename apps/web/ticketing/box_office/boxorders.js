@@ -1,11 +1,11 @@
 /** The orders tab: searching an event's orders, and exporting all its tickets as CSV. */
-/** @import { BuyerName, FoundOrders, Order } from "./calls.js" */
+/** @import { BuyerName, FoundOrders, Order } from "../../../../client/npm/calls.js" */
 import { WAYS } from "./boxfigures.js";
 import { showOrders } from "./boxorder.js";
 import { ask, stand, tell, trying } from "./boxstand.js";
-import { saveTable } from "./download.js";
-import { t } from "./language.js";
-import { at } from "./page.js";
+import { saveTable } from "../../common/download.js";
+import { t } from "../../common/language.js";
+import { at } from "../../common/page.js";
 
 /** The most orders that the server returns per request. */
 const FOUND_MAX = 50;

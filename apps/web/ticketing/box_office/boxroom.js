@@ -1,12 +1,12 @@
 /** The organiser's waiting room tab: creating the room, controlling it, showing its status and verifying its draw. */
-/** @typedef {import("./spacegrid.js").WaitingRoom & Record<"rate_per_minute" | "passes_open" | "passes_open_max" | "admitted" | "bought" | "expired" | "given_back" | "left", number>} Room */
+/** @typedef {import("../../../../client/npm/spacegrid.js").WaitingRoom & Record<"rate_per_minute" | "passes_open" | "passes_open_max" | "admitted" | "bought" | "expired" | "given_back" | "left", number>} Room */
 import { done, eventId, figure, number, redraw, stand, tell, trying } from "./boxstand.js";
-import { checkDraw, sealOf } from "./draw.js";
-import { beside, folded, textField, timeField, wholeField } from "./fields.js";
-import { t } from "./language.js";
-import { at, grid, make } from "./page.js";
-import { askFirst } from "./question.js";
-import { fromField, when } from "./times.js";
+import { checkDraw, sealOf } from "../shop/draw.js";
+import { beside, folded, textField, timeField, wholeField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { at, grid, make } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
+import { fromField, when } from "../../common/times.js";
 
 const PATH = `/v1/events/${eventId}/waiting-room`;
 /** The server's limits, and the defaults of `grid waitingroom create`. */

@@ -1,12 +1,12 @@
 /** Settings for all orders of an event: return policy, slow bank payments and time zone. Also rescheduling and cancellation. */
-/** @import { EventFigures, ReturnStep } from "./calls.js" */
+/** @import { EventFigures, ReturnStep } from "../../../../client/npm/calls.js" */
 import { ask, done, eventId, isNew, may, order, seats, stand, tell, trying } from "./boxstand.js";
-import { textField } from "./fields.js";
-import { t } from "./language.js";
-import { show as money, sum } from "./money.js";
-import { at, grid, make, show } from "./page.js";
-import { askFirst } from "./question.js";
-import { forField, fromField, when } from "./times.js";
+import { textField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { show as money, sum } from "../../common/money.js";
+import { at, grid, make, show } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
+import { forField, fromField, when } from "../../common/times.js";
 
 /** Matches the server's limit. */
 const STEPS_MAX = 10;

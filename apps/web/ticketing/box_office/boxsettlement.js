@@ -1,13 +1,13 @@
 /** The organiser's settlement for an event, as a printable sheet and as CSV. */
-/** @import { EventFigures, Money } from "./calls.js" */
+/** @import { EventFigures, Money } from "../../../../client/npm/calls.js" */
 import { WAYS } from "./boxfigures.js";
 import { ask, number, redraw, stand, trying } from "./boxstand.js";
-import { table } from "./chart.js";
-import { saveTable } from "./download.js";
-import { t } from "./language.js";
-import { less, show as money } from "./money.js";
-import { at, grid, make } from "./page.js";
-import { when } from "./times.js";
+import { table } from "../../common/chart.js";
+import { saveTable } from "../../common/download.js";
+import { t } from "../../common/language.js";
+import { less, show as money } from "../../common/money.js";
+import { at, grid, make } from "../../common/page.js";
+import { when } from "../../common/times.js";
 
 /** @typedef {{title: string, heads: string[], lines: (string | number | Money)[][]}} Part */
 

@@ -1,12 +1,12 @@
 /** Shared by all dashboard tabs: the event's state, the visitor's permissions, and helpers for queries, commands and redrawing. */
 /**
- * @import { Calls, Right, SaleRules } from "./calls.js"
- * @import { EventDescription } from "./spacegrid.js"
+ * @import { Calls, Right, SaleRules } from "../../../../client/npm/calls.js"
+ * @import { EventDescription } from "../../../../client/npm/spacegrid.js"
  * @typedef {{office: Calls["event_office"]["answer"], event: EventDescription, rules: SaleRules}} Stand
  */
-import { locale } from "./language.js";
-import { at, failureText, grid, idInAddress, make, sayForNow } from "./page.js";
-import { forField } from "./times.js";
+import { locale } from "../../common/language.js";
+import { at, failureText, grid, idInAddress, make, sayForNow } from "../../common/page.js";
+import { forField } from "../../common/times.js";
 
 export const eventId = idInAddress();
 

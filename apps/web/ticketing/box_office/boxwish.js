@@ -1,10 +1,10 @@
 /** The counter's seat request form: best available or specific seats, concessions and a promo code. */
-/** @import { SeatGroup, Wish } from "./calls.js" */
-/** @import { HallPicker } from "./hallpicker.js" */
+/** @import { SeatGroup, Wish } from "../../../../client/npm/calls.js" */
+/** @import { HallPicker } from "../hall/hallpicker.js" */
 import { followHall, newHall, typedLabel } from "./boxhall.js";
 import { isNew, number, redraw, stand, trying } from "./boxstand.js";
-import { t } from "./language.js";
-import { at, make, Said, show } from "./page.js";
+import { t } from "../../common/language.js";
+import { at, make, Said, show } from "../../common/page.js";
 
 /** The server's limit for one sale. */
 const SEATS_MAX = 100;

@@ -7,15 +7,15 @@
  * Offline, the page relies on the code's signature and on this device's scans, and syncs them later. The server then has the
  * final say: tickets that were already checked in elsewhere are reported here after the sync.
  */
-/** @import { Admission, PriceGroup, SaleRules } from "./calls.js" */
-/** @import { EventDescription } from "./spacegrid.js" */
-import { locale, t } from "./language.js";
-import { answerOf, at, codeOf, failureText, grid, idInAddress, isOutcomeUnknown, make, setTitle, show, startPage } from "./page.js";
-import { actAs } from "./identity.js";
-import { eventSeatName, learnRows } from "./paying.js";
-import { clockTime, when } from "./times.js";
-import { device, store, stored } from "./storage.js";
-import { SpacegridError } from "./spacegrid.js";
+/** @import { Admission, PriceGroup, SaleRules } from "../../../../client/npm/calls.js" */
+/** @import { EventDescription } from "../../../../client/npm/spacegrid.js" */
+import { locale, t } from "../../common/language.js";
+import { answerOf, at, codeOf, failureText, grid, idInAddress, isOutcomeUnknown, make, setTitle, show, startPage } from "../../common/page.js";
+import { actAs } from "../../accounts/identity.js";
+import { eventSeatName, learnRows } from "../../payments/paying.js";
+import { clockTime, when } from "../../common/times.js";
+import { device, store, stored } from "../../common/storage.js";
+import { SpacegridError } from "../../../../client/npm/spacegrid.js";
 
 /** Repeats of a code are ignored for this long, because the camera reads the same code continuously. */
 const SAME_CODE_MS = 4_000;

@@ -1,6 +1,6 @@
 /** An event's dashboard: shows the tabs that the visitor may use, and refreshes the open one. Each tab is a file `box….js`. */
 /**
- * @import { Right } from "./calls.js"
+ * @import { Right } from "../../../../client/npm/calls.js"
  * @typedef {"overview" | "orders" | "counter" | "settlement" | "room" | "activity" | "rules"} TabName
  */
 import { countNeeding, lookAtActivity } from "./boxactivity.js";
@@ -12,10 +12,10 @@ import { lookAtRoom } from "./boxroom.js";
 import { lookAtRules, startRules } from "./boxrules.js";
 import { lookAtSettlement, startSettlement } from "./boxsettlement.js";
 import { ask, eventId, may, stand } from "./boxstand.js";
-import { actAs } from "./identity.js";
-import { t } from "./language.js";
-import { at, codeOf, failureText, grid, say, setTitle, show, startPage } from "./page.js";
-import { when } from "./times.js";
+import { actAs } from "../../accounts/identity.js";
+import { t } from "../../common/language.js";
+import { at, codeOf, failureText, grid, say, setTitle, show, startPage } from "../../common/page.js";
+import { when } from "../../common/times.js";
 
 const LOOK_PERIOD_MS = 5_000;
 /** A tab is shown to users who have any of its `rights`. @type {{name: TabName, rights: Right[], look: (isRoutine: boolean) => unknown}[]} */

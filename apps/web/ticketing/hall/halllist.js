@@ -1,8 +1,8 @@
 /** An accessible alternative to the seat map: choose a section and a row, and get a list of its seats with the same details. */
 /** @import { HallView } from "./hallview.js" */
 /** @import { Row, Seat } from "./venue.js" */
-import { t } from "./language.js";
-import { make, show } from "./elements.js";
+import { t } from "../../common/language.js";
+import { make, show } from "../../common/elements.js";
 import { priceWords, rowWords, signWords } from "./seatwords.js";
 import { pricesOf } from "./venue.js";
 

@@ -5,7 +5,7 @@
 /** @import { Block, Box, Part, Point } from "./hallplan.js" */
 /** @import { SeatMap } from "./seatmap.js" */
 /** @import { Seat } from "./venue.js" */
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 import { boxOf, middleOf, pointOf } from "./hallplan.js";
 import { contextOf, darkTheme, markOf, priceColour, signOf, theme } from "./seatmarks.js";
 import { priceWords, rowWords } from "./seatwords.js";

@@ -1,5 +1,5 @@
 /** A seat picker for organisers and staff: the buyers' view of the hall, with selection by seat, row or section. */
-/** @import { SeatState } from "./spacegrid.js" */
+/** @import { SeatState } from "../../../../client/npm/spacegrid.js" */
 /** @import { Hall, Seat } from "./venue.js" */
 /**
  * @typedef {object} Options
@@ -10,8 +10,8 @@
  * @property {boolean} [seatsOnly] hides the row and section selection modes
  * @property {number} [most] the selection limit; with 1, a tap replaces the selection
  */
-import { t } from "./language.js";
-import { announce, make } from "./elements.js";
+import { t } from "../../common/language.js";
+import { announce, make } from "../../common/elements.js";
 import { HallView } from "./hallview.js";
 import { seatsWords } from "./seatwords.js";
 

@@ -4,9 +4,9 @@
  *
  * Pure functions: no DOM, no network.
  */
-/** @import { Money } from "./spacegrid.js" */
+/** @import { Money } from "../../../../client/npm/spacegrid.js" */
 /** @import { Row, Seat, Section, Venue } from "./venue.js" */
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 import { pricesOf } from "./venue.js";
 
 /**

@@ -5,7 +5,7 @@
 /**
  * @import { HallList } from "./halllist.js"
  * @import { Kind, Mark, Sign } from "./seatmarks.js"
- * @import { Money, SeatState } from "./spacegrid.js"
+ * @import { Money, SeatState } from "../../../../client/npm/spacegrid.js"
  * @import { Hall, Seat, Section } from "./venue.js"
  * @typedef {object} Options
  * @property {(seats: Seat[]) => void} [onPick] selects or deselects the seats; if omitted, the hall is read-only
@@ -16,14 +16,14 @@
  * @property {Kind[]} marks the marks that the legend lists in addition to seat states
  * @property {string} [id] of the canvas
  */
-import { locale, t } from "./language.js";
-import { announce, make, say, show } from "./elements.js";
-import { show as money, sum } from "./money.js";
-import { failureText } from "./refusals.js";
+import { locale, t } from "../../common/language.js";
+import { announce, make, say, show } from "../../common/elements.js";
+import { show as money, sum } from "../../common/money.js";
+import { failureText } from "../../common/refusals.js";
 import { SeatMap } from "./seatmap.js";
 import { darkTheme, markOf, priceColour } from "./seatmarks.js";
 import { KIND_WORDS, priceWords, rowWords, seatsWords, SIGN_WORDS, signWords } from "./seatwords.js";
-import { StandingAreas } from "./standing.js";
+import { StandingAreas } from "../shop/standing.js";
 import { pricesOf, Venue } from "./venue.js";
 
 const ZOOM_STEP = 1.6;

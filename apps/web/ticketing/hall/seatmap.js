@@ -6,7 +6,7 @@
 /**
  * @import { Block, Box, Floor, Point } from "./hallplan.js"
  * @import { Kind, Mark } from "./seatmarks.js"
- * @import { Money } from "./spacegrid.js"
+ * @import { Money } from "../../../../client/npm/spacegrid.js"
  * @import { Seat, Section } from "./venue.js"
  * @typedef {object} Handlers
  * @property {(seat: Seat) => void} onSeat it was tapped, or Enter was pressed there

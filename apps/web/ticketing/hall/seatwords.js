@@ -1,9 +1,9 @@
 /** Display names and descriptions of seats, tables and standing places. */
-/** @import { Money } from "./spacegrid.js" */
+/** @import { Money } from "../../../../client/npm/spacegrid.js" */
 /** @import { Kind, Sign } from "./seatmarks.js" */
 /** @import { Row, Seat } from "./venue.js" */
-import { t } from "./language.js";
-import { show as money } from "./money.js";
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
 
 /** @type {Record<Kind, string>} */
 export const KIND_WORDS = {

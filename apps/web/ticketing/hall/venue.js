@@ -3,7 +3,7 @@
  *
  * Pure: no page, no network.
  */
-/** @import { Money, SeatState } from "./spacegrid.js" */
+/** @import { Money, SeatState } from "../../../../client/npm/spacegrid.js" */
 
 /**
  * @typedef {string[] | boolean | null} Some seats of a row by their names, or all

@@ -1,17 +1,17 @@
 /** An overview of the events, auction sales and artists that the user manages or works for. */
-/** @import { Artist, Money, SaleHead, ShowLine } from "./calls.js" */
-import { catalogueAddress, sellingAddress } from "./addresses.js";
-import { refill } from "./elements.js";
-import { locale, t } from "./language.js";
-import { show as money } from "./money.js";
+/** @import { Artist, Money, SaleHead, ShowLine } from "../../../../client/npm/calls.js" */
+import { catalogueAddress, sellingAddress } from "../../auctions/addresses.js";
+import { refill } from "../../common/elements.js";
+import { locale, t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
 import { askArtist, KINDS, ownOf } from "./organiserartist.js";
 import { stageOf, STAGES } from "./organiserstage.js";
-import { ask, isHost, offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
-import { at, grid, make, show } from "./page.js";
-import { photo } from "./photos.js";
-import { rereading } from "./rereading.js";
-import { lastEndText, SALE_STAGES } from "./salestages.js";
-import { when } from "./times.js";
+import { ask, isHost, offerToManage, sayProblem, startOwnPage, withRole } from "../../common/ownpage.js";
+import { at, grid, make, show } from "../../common/page.js";
+import { photo } from "../../common/photos.js";
+import { rereading } from "../../common/rereading.js";
+import { lastEndText, SALE_STAGES } from "../../auctions/office/salestages.js";
+import { when } from "../../common/times.js";
 
 const LOOK_PERIOD_MS = 15_000;
 /** An event stays in the upcoming list for this long after its start, while check-in is open. */

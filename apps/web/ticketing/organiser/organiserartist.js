@@ -1,16 +1,16 @@
 /** The dialog that creates or edits an artist, and the fields that choose an event's artist. */
 /**
- * @import { Artist, ArtistKind } from "./calls.js"
+ * @import { Artist, ArtistKind } from "../../../../client/npm/calls.js"
  * @import { Names, Values } from "./organisersaving.js"
  */
-import { beside, choiceField, textField } from "./fields.js";
-import { t } from "./language.js";
-import { LotPictures } from "./lotpictures.js";
+import { beside, choiceField, textField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { LotPictures } from "../../common/lotpictures.js";
 import { changesOf, saveOver, tellClash } from "./organisersaving.js";
-import { ask, isHost, isManager, sayProblem } from "./ownpage.js";
-import { grid, make, show } from "./page.js";
-import { askFirst } from "./question.js";
-import { rereading } from "./rereading.js";
+import { ask, isHost, isManager, sayProblem } from "../../common/ownpage.js";
+import { grid, make, show } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
+import { rereading } from "../../common/rereading.js";
 
 export const TEXT_LETTERS_MAX = 10_000;
 const WORKS_MAX = 100;

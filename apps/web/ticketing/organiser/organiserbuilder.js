@@ -1,15 +1,15 @@
 /** Builds a hall, or an addition to one, by hand: blocks of rows, standing areas and tables. */
 /**
- * @import { Unit } from "./fields.js"
+ * @import { Unit } from "../../common/fields.js"
  * @import { PlanSection } from "./organiserseats.js"
  * @typedef {"rows" | "standing" | "tables"} Kind
  * @typedef {{parts: HTMLElement[], read: () => Partial<PlanSection>}} Shape
  */
-import { beside, moneyField, textField, wholeField } from "./fields.js";
-import { t } from "./language.js";
+import { beside, moneyField, textField, wholeField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
 import { FieldRows } from "./organiserrows.js";
 import { nameAfter, namedIn, namesOf } from "./organiserseats.js";
-import { make, Said } from "./page.js";
+import { make, Said } from "../../common/page.js";
 
 export const SEATS_MAX = 200_000;
 const SECTIONS_MAX = 1_000;

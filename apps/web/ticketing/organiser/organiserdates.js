@@ -1,19 +1,19 @@
 /** Lists the dates of one show, with a form to add another. */
 /**
- * @import { ShowLine } from "./calls.js"
+ * @import { ShowLine } from "../../../../client/npm/calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
  */
-import { refill } from "./elements.js";
-import { beside, timeField } from "./fields.js";
-import { onSubmit } from "./forms.js";
-import { locale, t } from "./language.js";
+import { refill } from "../../common/elements.js";
+import { beside, timeField } from "../../common/fields.js";
+import { onSubmit } from "../../accounts/forms.js";
+import { locale, t } from "../../common/language.js";
 import { postOnce } from "./organiserevent.js";
 import { titled } from "./organiserrows.js";
 import { stageOf, STAGES } from "./organiserstage.js";
-import { ask, sayProblem, withRole } from "./ownpage.js";
-import { grid, make, sayForNow, show } from "./page.js";
-import { rereading } from "./rereading.js";
-import { when } from "./times.js";
+import { ask, sayProblem, withRole } from "../../common/ownpage.js";
+import { grid, make, sayForNow, show } from "../../common/page.js";
+import { rereading } from "../../common/rereading.js";
+import { when } from "../../common/times.js";
 
 /** @param {ShowLine} line @param {boolean} isThis */
 function dateRow(line, isThis) {

@@ -3,17 +3,17 @@
  * @import { EditedEvent } from "./organiserevent.js"
  * @import { Names, Values } from "./organisersaving.js"
  */
-import { beside, textField, timeField, wholeField } from "./fields.js";
-import { t } from "./language.js";
-import { LotPictures } from "./lotpictures.js";
+import { beside, textField, timeField, wholeField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { LotPictures } from "../../common/lotpictures.js";
 import { ArtistChoice, TEXT_LETTERS_MAX } from "./organiserartist.js";
 import { HOLD_MINUTES, SEATS_A_BUYER } from "./organiserevent.js";
 import { titled } from "./organiserrows.js";
 import { SavedForm } from "./organisersaving.js";
 import { isUndated, neverBy } from "./organiserstage.js";
-import { withRole } from "./ownpage.js";
-import { make } from "./page.js";
-import { exactly } from "./times.js";
+import { withRole } from "../../common/ownpage.js";
+import { make } from "../../common/page.js";
+import { exactly } from "../../common/times.js";
 
 const ABOUT = ["description", "pictures", "doors_at", "ends_at", "least_age", "address", "artist_id"];
 

@@ -1,6 +1,6 @@
 /** The event editor. This file starts and stops sales; everything else is in tabs, shown one at a time. */
 /** @typedef {{element: HTMLElement, follow: () => void, isTouched?: () => boolean}} Part */
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 import { datesPart } from "./organiserdates.js";
 import { detailsPart } from "./organiserdetails.js";
 import { EditedEvent } from "./organiserevent.js";
@@ -9,10 +9,10 @@ import { pricesPart } from "./organiserprices.js";
 import { saveOver } from "./organisersaving.js";
 import { staffPart } from "./organiserstaff.js";
 import { stageOf, STAGES } from "./organiserstage.js";
-import { offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
-import { at, codeOf, grid, idInAddress, make, Said, say, sayForNow, setTitle, show } from "./page.js";
-import { askFirst } from "./question.js";
-import { rereading } from "./rereading.js";
+import { offerToManage, sayProblem, startOwnPage, withRole } from "../../common/ownpage.js";
+import { at, codeOf, grid, idInAddress, make, Said, say, sayForNow, setTitle, show } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
+import { rereading } from "../../common/rereading.js";
 
 /** Polling is needed because the server pushes no update when a promo code is used or a scheduled time arrives. */
 const LOOK_PERIOD_MS = 10_000;

@@ -1,16 +1,16 @@
 /** The event being edited, as last read from the server. */
 /**
- * @import { Calls, Right } from "./calls.js"
+ * @import { Calls, Right } from "../../../../client/npm/calls.js"
  * @import { Values } from "./organisersaving.js"
- * @import { EventDescription } from "./spacegrid.js"
+ * @import { EventDescription } from "../../../../client/npm/spacegrid.js"
  * @typedef {Calls["event_office"]["answer"]} EventOffice
  */
-import { digitsOf, usualDigits } from "./money.js";
+import { digitsOf, usualDigits } from "../../common/money.js";
 import { stageOf } from "./organiserstage.js";
-import { ask } from "./ownpage.js";
-import { grid } from "./page.js";
-import { newKey } from "./spacegrid.js";
-import { when } from "./times.js";
+import { ask } from "../../common/ownpage.js";
+import { grid } from "../../common/page.js";
+import { newKey } from "../../../../client/npm/spacegrid.js";
+import { when } from "../../common/times.js";
 
 /** @type {[number, number]} */
 export const SEATS_A_BUYER = [1, 100_000];

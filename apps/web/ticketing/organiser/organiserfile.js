@@ -1,16 +1,16 @@
 /** Imports a hall from a file. The gateway parses it, and the organiser prices its categories and chooses which to hold back. */
 /**
- * @import { Calls } from "./calls.js"
- * @import { Unit } from "./fields.js"
+ * @import { Calls } from "../../../../client/npm/calls.js"
+ * @import { Unit } from "../../common/fields.js"
  * @import { Plan } from "./organiserseats.js"
  * @typedef {Calls["read_plan"]["answer"]} Reading
  */
-import { moneyField } from "./fields.js";
-import { Mistake } from "./forms.js";
-import { t } from "./language.js";
+import { moneyField } from "../../common/fields.js";
+import { Mistake } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
 import { tick } from "./organiserrows.js";
-import { codeOf, failureText, grid, make, Said, say, show } from "./page.js";
-import { base64Of } from "./upload.js";
+import { codeOf, failureText, grid, make, Said, say, show } from "../../common/page.js";
+import { base64Of } from "../../common/upload.js";
 
 const FILE_MB_MAX = 12;
 const READING_MS_MAX = 120_000;

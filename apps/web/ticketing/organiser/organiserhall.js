@@ -1,15 +1,15 @@
 /** The seating plan tab: an event's hall with live seat states, and all actions on it. */
 /**
- * @import { SeatChange } from "./calls.js"
+ * @import { SeatChange } from "../../../../client/npm/calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
  * @import { Area } from "./organiserstanding.js"
- * @import { EventEvents } from "./spacegrid.js"
- * @import { Seat } from "./venue.js"
+ * @import { EventEvents } from "../../../../client/npm/spacegrid.js"
+ * @import { Seat } from "../hall/venue.js"
  */
-import { beside, choiceField, folded, moneyField, wholeField } from "./fields.js";
-import { attempt, onSubmit } from "./forms.js";
-import { HallPicker } from "./hallpicker.js";
-import { t } from "./language.js";
+import { beside, choiceField, folded, moneyField, wholeField } from "../../common/fields.js";
+import { attempt, onSubmit } from "../../accounts/forms.js";
+import { HallPicker } from "../hall/hallpicker.js";
+import { t } from "../../common/language.js";
 import { HallBuilder, SEATS_MAX } from "./organiserbuilder.js";
 import { HallEdit } from "./organiserhalledit.js";
 import { HallSource } from "./organiserhallsource.js";
@@ -18,10 +18,10 @@ import { isSame, saveOver } from "./organisersaving.js";
 import { changesFor } from "./organiserseats.js";
 import { selectingForm } from "./organiserselecting.js";
 import { areasOf, editOfArea } from "./organiserstanding.js";
-import { sayProblem } from "./ownpage.js";
-import { at, grid, make, sayForNow, show } from "./page.js";
-import { askFirst } from "./question.js";
-import { rereading } from "./rereading.js";
+import { sayProblem } from "../../common/ownpage.js";
+import { at, grid, make, sayForNow, show } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
+import { rereading } from "../../common/rereading.js";
 
 /** Actions that change a seat's use. Each applies to the selected seats whose use is in `from`. @type {Record<string, [title: string, from: Seat["use"][], to: Seat["use"]]>} */
 const USES = {

@@ -1,15 +1,15 @@
 /** Applies a hall edit after a dry run. If seats are removed or customers notified, the organiser must first confirm the effect. */
 /**
- * @import { Displaced, HallEffect } from "./calls.js"
+ * @import { Displaced, HallEffect } from "../../../../client/npm/calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
  */
-import { textField } from "./fields.js";
-import { locale, t } from "./language.js";
-import { show as money } from "./money.js";
+import { textField } from "../../common/fields.js";
+import { locale, t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
 import { hallRefusal } from "./organiserhallsource.js";
 import { oneOf } from "./organiserrows.js";
-import { codeOf, grid, make, Said, show } from "./page.js";
-import { askFirst } from "./question.js";
+import { codeOf, grid, make, Said, show } from "../../common/page.js";
+import { askFirst } from "../../common/question.js";
 
 const TRIES_MAX = 4;
 const EDIT_MS_MAX = 60_000;

@@ -1,20 +1,20 @@
 /** Chooses a hall's source (a file, the builder or an earlier event), and previews the hall before it is saved. */
 /**
- * @import { ShowLine } from "./calls.js"
- * @import { Unit } from "./fields.js"
+ * @import { ShowLine } from "../../../../client/npm/calls.js"
+ * @import { Unit } from "../../common/fields.js"
  * @import { Plan } from "./organiserseats.js"
  */
-import { choiceField } from "./fields.js";
-import { HallPicker } from "./hallpicker.js";
-import { t } from "./language.js";
+import { choiceField } from "../../common/fields.js";
+import { HallPicker } from "../hall/hallpicker.js";
+import { t } from "../../common/language.js";
 import { HallBuilder, SEATS_MAX } from "./organiserbuilder.js";
 import { HallFile } from "./organiserfile.js";
 import { oneOf } from "./organiserrows.js";
 import { withRowsJoined } from "./organiserseats.js";
-import { ask, sayProblem } from "./ownpage.js";
-import { codeOf, failureText, grid, make, Said, show } from "./page.js";
-import { rereading } from "./rereading.js";
-import { day } from "./times.js";
+import { ask, sayProblem } from "../../common/ownpage.js";
+import { codeOf, failureText, grid, make, Said, show } from "../../common/page.js";
+import { rereading } from "../../common/rereading.js";
+import { day } from "../../common/times.js";
 
 const REDRAW_PAUSE_MS = 500;
 

@@ -1,15 +1,15 @@
 /** The form that creates an event: its details, its hall and its on-sale time. */
-import { beside, choiceField, textField, timeField, wholeField } from "./fields.js";
-import { onSubmit } from "./forms.js";
-import { t } from "./language.js";
-import { usualDigits } from "./money.js";
+import { beside, choiceField, textField, timeField, wholeField } from "../../common/fields.js";
+import { onSubmit } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
+import { usualDigits } from "../../common/money.js";
 import { ArtistChoice } from "./organiserartist.js";
 import { HOLD_MINUTES, postOnce, SEATS_A_BUYER } from "./organiserevent.js";
 import { hallRefusal, HallSource } from "./organiserhallsource.js";
 import { oneOf } from "./organiserrows.js";
 import { namesOf } from "./organiserseats.js";
-import { isHost, startOwnPage, withRole } from "./ownpage.js";
-import { at, grid, Said, show } from "./page.js";
+import { isHost, startOwnPage, withRole } from "../../common/ownpage.js";
+import { at, grid, Said, show } from "../../common/page.js";
 
 function detailsPart() {
   const house = document.documentElement.dataset.timeZone ?? "UTC";

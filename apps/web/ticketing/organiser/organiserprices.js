@@ -1,17 +1,17 @@
 /** The form for an event's discounts, invoice settings and platform fees. */
 /**
- * @import { Party, PriceCode, PriceGroup, PricePhase, Reduction } from "./calls.js"
+ * @import { Party, PriceCode, PriceGroup, PricePhase, Reduction } from "../../../../client/npm/calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
  * @import { Names, Values } from "./organisersaving.js"
  */
-import { BillingFields } from "./billing.js";
-import { beside, moneyField, percentField, textField, timeField, wholeField } from "./fields.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
+import { BillingFields } from "../../payments/billing.js";
+import { beside, moneyField, percentField, textField, timeField, wholeField } from "../../common/fields.js";
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
 import { FieldRows, tick, titled } from "./organiserrows.js";
 import { SavedForm } from "./organisersaving.js";
-import { isManager } from "./ownpage.js";
-import { make, show } from "./page.js";
+import { isManager } from "../../common/ownpage.js";
+import { make, show } from "../../common/page.js";
 
 const [PHASES_MAX, GROUPS_MAX, CODES_MAX] = [10, 20, 1_000];
 const NAME_LETTERS_MAX = 80;

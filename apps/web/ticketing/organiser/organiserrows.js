@@ -1,7 +1,7 @@
 /** Form controls: lists whose rows can be added and removed, checkboxes and radio buttons. */
-import { Mistake } from "./forms.js";
-import { t } from "./language.js";
-import { make, say } from "./page.js";
+import { Mistake } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
+import { make, say } from "../../common/page.js";
 
 /** A counter that keeps element IDs unique across redraws. */
 let drawn = 0;

@@ -6,9 +6,9 @@
  * @typedef {Record<string, any>} Values
  * @typedef {Record<string, [label: string, format?: (value: any) => string]>} Names each field's label and value formatter
  */
-import { onSubmit } from "./forms.js";
-import { t } from "./language.js";
-import { codeOf, make, Said, sayForNow, show } from "./page.js";
+import { onSubmit } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
+import { codeOf, make, Said, sayForNow, show } from "../../common/page.js";
 
 const TRIES_MAX = 4;
 

@@ -1,7 +1,7 @@
 /** Helpers for the API's hall format and for seat names that users type. Pure functions: no DOM, no network. */
 /**
- * @import { Landmark, SeatChange } from "./calls.js"
- * @import { Seat } from "./venue.js"
+ * @import { Landmark, SeatChange } from "../../../../client/npm/calls.js"
+ * @import { Seat } from "../hall/venue.js"
  * @typedef {"aisles_after" | "held_back" | "taken_out" | "accessible" | "companion" | "poor_view"} Mark
  * @typedef {{name: string, seats: number | string[], standing?: boolean, table?: boolean, prices?: {price: string, seats: string[]}[],
  *   points?: number[][]} & Partial<Record<Mark, string[]>>} PlanRow

@@ -1,10 +1,10 @@
 /** A form for selecting seats by name, as an alternative to the seat map. */
-/** @import { HallPicker } from "./hallpicker.js" */
-import { beside, choiceField, textField } from "./fields.js";
-import { onSubmit } from "./forms.js";
-import { t } from "./language.js";
+/** @import { HallPicker } from "../hall/hallpicker.js" */
+import { beside, choiceField, textField } from "../../common/fields.js";
+import { onSubmit } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
 import { namedIn } from "./organiserseats.js";
-import { make } from "./page.js";
+import { make } from "../../common/page.js";
 
 /** @param {HallPicker} picker @param {() => void} onSelected */
 export function selectingForm(picker, onSelected) {

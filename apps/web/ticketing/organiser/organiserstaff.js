@@ -1,15 +1,15 @@
 /** The form for an event's staff and their permissions. */
 /**
- * @import { EventStaff, Right } from "./calls.js"
+ * @import { EventStaff, Right } from "../../../../client/npm/calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
  */
-import { textField } from "./fields.js";
-import { attempt, Mistake } from "./forms.js";
-import { t } from "./language.js";
+import { textField } from "../../common/fields.js";
+import { attempt, Mistake } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
 import { FieldRows, tick, titled } from "./organiserrows.js";
 import { SavedForm } from "./organisersaving.js";
-import { codeOf, grid, make, Said } from "./page.js";
-import { isNumber } from "./paying.js";
+import { codeOf, grid, make, Said } from "../../common/page.js";
+import { isNumber } from "../../payments/paying.js";
 
 const STAFF_MAX = 200;
 

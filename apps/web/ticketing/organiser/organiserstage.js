@@ -1,7 +1,7 @@
 /** The stage of an event's on-sale, as shown to organisers and staff. */
 /** @typedef {"draft" | "cancelled" | "over" | "closed" | "undated" | "coming" | "open"} Stage */
-import { t } from "./language.js";
-import { grid } from "./page.js";
+import { t } from "../../common/language.js";
+import { grid } from "../../common/page.js";
 
 /** By default, sales end this long after the event starts. */
 const LATECOMERS_MS = 2 * 3_600_000;

@@ -1,7 +1,7 @@
 /** Standing areas are edited as two numbers: the capacity, and how many of those places are held back. */
 /**
- * @import { SeatChange } from "./calls.js"
- * @import { Seat } from "./venue.js"
+ * @import { SeatChange } from "../../../../client/npm/calls.js"
+ * @import { Seat } from "../hall/venue.js"
  * @typedef {{section: string, row: string, places: Seat[], capacity: number, heldBack: number}} Area
  */
 

@@ -1,8 +1,8 @@
 /** An artist's page: profile and upcoming events. */
-/** @import { Artist, ArtistKind, ShowLine } from "./calls.js" */
-import { at, codeOf, failureText, grid, idInAddress, make, say, setTitle, show, startPage } from "./page.js";
+/** @import { Artist, ArtistKind, ShowLine } from "../../../../client/npm/calls.js" */
+import { at, codeOf, failureText, grid, idInAddress, make, say, setTitle, show, startPage } from "../../common/page.js";
 import { cover, dateRow, listedFrom } from "./eventcards.js";
-import { t } from "./language.js";
+import { t } from "../../common/language.js";
 
 /** @type {Partial<Record<ArtistKind, string>>} */
 const KINDS = { band: t("Band"), orchestra: t("Orchestra"), choir: t("Choir"), company: t("Ensemble"), team: t("Team") };

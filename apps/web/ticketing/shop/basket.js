@@ -6,27 +6,27 @@
  * reloaded page repeats the same request instead of making a new one. Paying here is the till's matter (`till.js`).
  */
 /**
- * @import { HoldPrices } from "./calls.js"
- * @import { HallView } from "./hallview.js"
+ * @import { HoldPrices } from "../../../../client/npm/calls.js"
+ * @import { HallView } from "../hall/hallview.js"
  * @import { Wish } from "./holding.js"
  * @import { Reductions } from "./reductions.js"
- * @import { Mark } from "./seatmarks.js"
- * @import { Hold, Money, OwnHold, OwnTicket, Page, SeatState, Ticket } from "./spacegrid.js"
+ * @import { Mark } from "../hall/seatmarks.js"
+ * @import { Hold, Money, OwnHold, OwnTicket, Page, SeatState, Ticket } from "../../../../client/npm/spacegrid.js"
  * @import { Till } from "./till.js"
- * @import { Seat } from "./venue.js"
+ * @import { Seat } from "../hall/venue.js"
  * @typedef {"early" | "open" | "closed"} Stage of the sale
  */
-import { t } from "./language.js";
-import { description, hasAccount, isKnown, isPassing } from "./identity.js";
-import { announce, at, codeOf, Countdown, duration, failureText, grid, say, sayForNow, show, spokenDuration } from "./page.js";
-import { SeatTaken, SpacegridError } from "./spacegrid.js";
-import { show as money, sum } from "./money.js";
+import { t } from "../../common/language.js";
+import { description, hasAccount, isKnown, isPassing } from "../../accounts/identity.js";
+import { announce, at, codeOf, Countdown, duration, failureText, grid, say, sayForNow, show, spokenDuration } from "../../common/page.js";
+import { SeatTaken, SpacegridError } from "../../../../client/npm/spacegrid.js";
+import { show as money, sum } from "../../common/money.js";
 import { Choice } from "./choice.js";
 import { HadSeats } from "./hadseats.js";
 import { Holding } from "./holding.js";
 import { fillSeats, seatLine } from "./seatlines.js";
-import { grouped, seatsWords, seatWords } from "./seatwords.js";
-import { followHold } from "./watchlist.js";
+import { grouped, seatsWords, seatWords } from "../hall/seatwords.js";
+import { followHold } from "../../auctions/watchlist.js";
 
 const LIST_LIMIT = 1_000;
 /** Changes of the visitor's seats that come together are asked about together. */

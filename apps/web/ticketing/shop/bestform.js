@@ -1,11 +1,11 @@
 /** The "best available" form: offers the hall's sections and prices, and builds the seat request. */
-/** @import { HallView } from "./hallview.js" */
+/** @import { HallView } from "../hall/hallview.js" */
 /** @import { Wish } from "./holding.js" */
-import { t } from "./language.js";
-import { show as money, sum } from "./money.js";
-import { at, make, Said, show } from "./page.js";
-import { priceWords } from "./seatwords.js";
-import { pricesOf } from "./venue.js";
+import { t } from "../../common/language.js";
+import { show as money, sum } from "../../common/money.js";
+import { at, make, Said, show } from "../../common/page.js";
+import { priceWords } from "../hall/seatwords.js";
+import { pricesOf } from "../hall/venue.js";
 
 /** The most seats that one request can ask for. */
 const QUANTITY_MAX = 100;

@@ -1,9 +1,9 @@
 /** Takes the buyer from held seats to the payment page. Shared by all pages with a pay button. */
-/** @import { Checkout, Order } from "./calls.js" */
-/** @import { Money } from "./spacegrid.js" */
-import { t } from "./language.js";
-import { grid } from "./page.js";
-import { payAt } from "./paying.js";
+/** @import { Checkout, Order } from "../../../../client/npm/calls.js" */
+/** @import { Money } from "../../../../client/npm/spacegrid.js" */
+import { t } from "../../common/language.js";
+import { grid } from "../../common/page.js";
+import { payAt } from "../../payments/paying.js";
 
 /** The return address after a payment, whether or not it succeeded. */
 const BACK = "/orders";

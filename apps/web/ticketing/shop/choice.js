@@ -1,9 +1,9 @@
 /** The seats that the visitor has selected but does not hold yet. They are stored until the tab is closed. */
-/** @import { HallView } from "./hallview.js" */
-/** @import { Seat } from "./venue.js" */
-import { sum } from "./money.js";
+/** @import { HallView } from "../hall/hallview.js" */
+/** @import { Seat } from "../hall/venue.js" */
+import { sum } from "../../common/money.js";
 import { anyOf, sortOf } from "./standing.js";
-import { store, stored, tab } from "./storage.js";
+import { store, stored, tab } from "../../common/storage.js";
 
 const PICKED_AS = "spacegrid.picked.";
 

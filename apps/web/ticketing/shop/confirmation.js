@@ -1,9 +1,9 @@
 /** The order confirmation that a buyer sees after paying. */
-/** @import { Order, Person } from "./calls.js" */
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { at, grid, make, show } from "./page.js";
-import { orderNumber } from "./paying.js";
+/** @import { Order, Person } from "../../../../client/npm/calls.js" */
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
+import { at, grid, make, show } from "../../common/page.js";
+import { orderNumber } from "../../payments/paying.js";
 
 /** Payment providers do not all return to a URL that names the order, so the page confirms the latest order of this age. */
 const RECENT_MS = 30 * 60_000;

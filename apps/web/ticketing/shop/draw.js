@@ -6,9 +6,9 @@
  * The formulas are those of docs/guides/waiting-room.md. What it deliberately does not do: convince whoever does not trust the
  * site that this file comes from. For them there is verify_order.py, which they can read and run themselves.
  */
-/** @import { Page, QueueEntry, WaitingRoom } from "./spacegrid.js" */
-import { t } from "./language.js";
-import { grid } from "./page.js";
+/** @import { Page, QueueEntry, WaitingRoom } from "../../../../client/npm/spacegrid.js" */
+import { t } from "../../common/language.js";
+import { grid } from "../../common/page.js";
 import { sha256 } from "./sha256.js";
 
 const ROWS_A_PAGE = 1_000;

@@ -3,17 +3,17 @@
  * which names the version of the hall to read. They come in any order; the hall is drawn when all three are here.
  */
 /**
- * @import { PhasePrices, SaleRules, Show } from "./calls.js"
+ * @import { PhasePrices, SaleRules, Show } from "../../../../client/npm/calls.js"
  * @import { WaitingRoom } from "./queue.js"
- * @import { EventDescription, EventEvents, EventLayout, EventSnapshot } from "./spacegrid.js"
+ * @import { EventDescription, EventEvents, EventLayout, EventSnapshot } from "../../../../client/npm/spacegrid.js"
  */
-import { t } from "./language.js";
-import { askAddress } from "./about.js";
-import { at, codeOf, failureText, grid, idInAddress, say, setTitle, show, startPage } from "./page.js";
-import { hasEnded, when } from "./times.js";
+import { t } from "../../common/language.js";
+import { askAddress } from "../../desk/about.js";
+import { at, codeOf, failureText, grid, idInAddress, say, setTitle, show, startPage } from "../../common/page.js";
+import { hasEnded, when } from "../../common/times.js";
 import { Basket } from "./basket.js";
 import { BestForm } from "./bestform.js";
-import { freeWords, HallView } from "./hallview.js";
+import { freeWords, HallView } from "../hall/hallview.js";
 import { openDeadlines, policyText } from "./returnpolicy.js";
 import { phaseOf, pricesIn, showBadge, showSale, stageOf, write } from "./salestate.js";
 

@@ -1,12 +1,12 @@
 /** The part of an event's page besides the seats: pictures, description, visitor information and related events. */
-/** @import { Artist, Show, ShowLine } from "./calls.js" */
-import { percentText } from "./costs.js";
+/** @import { Artist, Show, ShowLine } from "../../../../client/npm/calls.js" */
+import { percentText } from "../../auctions/costs.js";
 import { byShow, cover, dateRow, listedFrom } from "./eventcards.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { grid, make } from "./page.js";
-import { photoAddress } from "./photos.js";
-import { timeThere } from "./times.js";
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
+import { grid, make } from "../../common/page.js";
+import { photoAddress } from "../../common/photos.js";
+import { timeThere } from "../../common/times.js";
 
 const DATES_MAX = 24;
 const OTHERS_MAX = 4;

@@ -1,13 +1,13 @@
 /** Events in lists: their sales status, a card for all dates of a show, and a row for one date. */
-/** @import { ShowCard, ShowLine } from "./calls.js" */
-/** @import { EventDescription } from "./spacegrid.js" */
+/** @import { ShowCard, ShowLine } from "../../../../client/npm/calls.js" */
+/** @import { EventDescription } from "../../../../client/npm/spacegrid.js" */
 /** @typedef {Omit<ShowLine, "card"> & {card: Partial<ShowCard>}} Line an event from an older server version has no card */
-import { badge } from "./cards.js";
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { grid, make } from "./page.js";
-import { photoAddress } from "./photos.js";
-import { dayAndMonth, when } from "./times.js";
+import { badge } from "../../auctions/cards.js";
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
+import { grid, make } from "../../common/page.js";
+import { photoAddress } from "../../common/photos.js";
+import { dayAndMonth, when } from "../../common/times.js";
 
 /** An event stays in lists for this long after its start. */
 const LISTED_MS = 3 * 3_600_000;

@@ -1,8 +1,8 @@
 /** Tracks the visitor's current and recent seats, so that they get a message when the organiser removes one. */
-/** @import { HallView } from "./hallview.js" */
-/** @import { Mark } from "./seatmarks.js" */
-import { t } from "./language.js";
-import { seatsWords } from "./seatwords.js";
+/** @import { HallView } from "../hall/hallview.js" */
+/** @import { Mark } from "../hall/seatmarks.js" */
+import { t } from "../../common/language.js";
+import { seatsWords } from "../hall/seatwords.js";
 
 /** How long a lost seat is remembered. The server may end a hold before the page has loaded the layout without its seats. */
 const REMEMBERED_MS = 120_000;

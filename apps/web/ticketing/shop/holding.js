@@ -3,13 +3,13 @@
  * Seats are never held at a total that the visitor has not agreed to.
  */
 /**
- * @import { Hold, Money } from "./spacegrid.js"
+ * @import { Hold, Money } from "../../../../client/npm/spacegrid.js"
  * @typedef {{code?: string, total?: Money} & ({seats: string[]} | {quantity: number, section?: string, price?: Money, wheelchairs?: number, apart?: boolean})} Wish
  */
-import { t } from "./language.js";
-import { show as money } from "./money.js";
-import { answerOf, at, codeOf, grid } from "./page.js";
-import { SeatTaken, SpacegridError } from "./spacegrid.js";
+import { t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
+import { answerOf, at, codeOf, grid } from "../../common/page.js";
+import { SeatTaken, SpacegridError } from "../../../../client/npm/spacegrid.js";
 
 /** How often one click is retried with other standing places when another buyer took them first. */
 const SWAPS_MAX = 3;

@@ -1,27 +1,27 @@
 /** Loads and refreshes a user's tickets and orders, including those of earlier user IDs that were merged into the account. */
-/** @import { Order, OrderChanged, OwnOrders, Person, SaleRules, Show, TicketCame } from "./calls.js" */
-/** @import { Offer } from "./offers.js" */
-/** @import { EventDescription, OwnTicket, Page, Spacegrid } from "./spacegrid.js" */
+/** @import { Order, OrderChanged, OwnOrders, Person, SaleRules, Show, TicketCame } from "../../../../client/npm/calls.js" */
+/** @import { Offer } from "../../accounts/offers.js" */
+/** @import { EventDescription, OwnTicket, Page, Spacegrid } from "../../../../client/npm/spacegrid.js" */
 /** @import { Outing, Ticket } from "./tickets.js" */
 /** @typedef {{tickets: Ticket[], orders: Order[], offers: Offer[], isPartial: boolean}} Holdings */
 /** @typedef {{order: Order, name: string, hasInvoice: boolean}} Named an order, its event's name, and whether it has or can have an invoice */
-import { onNews } from "./bell.js";
-import { offerCode, readPerson } from "./buyer.js";
+import { onNews } from "../../accounts/bell.js";
+import { offerCode, readPerson } from "../../accounts/buyer.js";
 import { PaymentPage } from "./checkout.js";
 import { confirmLatest, notePaid, setBuyer } from "./confirmation.js";
-import { attempt } from "./forms.js";
-import { description, goToLogin, goToRegister, hasAccount, hasLogin, isByLink, isKnown, isPassing, offersAccounts, onSession, ownName } from "./identity.js";
-import { t } from "./language.js";
-import { earlierNumbers } from "./numbers.js";
-import { isOpen, offersOf, showOffers } from "./offers.js";
-import { at, announce, Countdown, duration, failureText, grid, make, onOld, say, sayForNow, show, spokenDuration, startPage, watchOwn } from "./page.js";
-import { eventSeatName, learnRows, offerNumber } from "./paying.js";
+import { attempt } from "../../accounts/forms.js";
+import { description, goToLogin, goToRegister, hasAccount, hasLogin, isByLink, isKnown, isPassing, offersAccounts, onSession, ownName } from "../../accounts/identity.js";
+import { t } from "../../common/language.js";
+import { earlierNumbers } from "../../accounts/numbers.js";
+import { isOpen, offersOf, showOffers } from "../../accounts/offers.js";
+import { at, announce, Countdown, duration, failureText, grid, make, onOld, say, sayForNow, show, spokenDuration, startPage, watchOwn } from "../../common/page.js";
+import { eventSeatName, learnRows, offerNumber } from "../../payments/paying.js";
 import { pocketOf } from "./pocket.js";
 import { isGone, isWaiting, pastRow, stageNews, waitingRow } from "./purchases.js";
 import { withTerms } from "./returning.js";
 import { mayHaveInvoice, openInvoice } from "./ticketinvoice.js";
 import { expiredCard, forPocket, outingCard, sharesNow } from "./tickets.js";
-import { hasEnded } from "./times.js";
+import { hasEnded } from "../../common/times.js";
 import { hideTickets, keepTickets, showKept, startUnplugged } from "./unplugged.js";
 
 const LIST_LIMIT = 1_000;

@@ -2,14 +2,14 @@
  * An offline copy of the visitor's tickets. A ticket code admits anyone who has it, so the copy lasts only as long as the
  * login, unless the visitor chooses to keep it.
  */
-/** @import { RowKind } from "./calls.js" */
+/** @import { RowKind } from "../../../../client/npm/calls.js" */
 /**
  * @typedef {{ticket_id: string, seat: string, kind?: RowKind, code: string, name?: string, picture?: string, group?: string | null, warning?: string}} KeptTicket
  * @typedef {{event_id: string, name: string, place: string, starts_at: string, time_zone?: string, is_cancelled: boolean,
  *   tickets: KeptTicket[]}} KeptEvent
  * @typedef {{owner: string, at: string, events: KeptEvent[]}} Pocket
  */
-import { device, store, stored, tab } from "./storage.js";
+import { device, store, stored, tab } from "../../common/storage.js";
 
 const POCKET_AS = "spacegrid.pocket";
 

@@ -1,10 +1,10 @@
 /** Loads the event list: upcoming events by date, or search results. */
-/** @import { ShowLine } from "./calls.js" */
+/** @import { ShowLine } from "../../../../client/npm/calls.js" */
 /** @import { Line } from "./eventcards.js" */
-/** @import { EventDescription, Page } from "./spacegrid.js" */
+/** @import { EventDescription, Page } from "../../../../client/npm/spacegrid.js" */
 /** @typedef {{lines: Line[], hasMore: boolean}} Programme */
 import { byShow, isPast, lineOf, listedFrom } from "./eventcards.js";
-import { codeOf, grid } from "./page.js";
+import { codeOf, grid } from "../../common/page.js";
 
 /** The server's limit for one response. */
 const LINES_MAX = 200;

@@ -1,12 +1,12 @@
 /** The buyer's view of orders: those awaiting payment, and the outcome of the others. */
-/** @import { Order, Stage } from "./calls.js" */
-/** @import { RefundWords } from "./paying.js" */
-import { askAddress } from "./about.js";
-import { t } from "./language.js";
-import { show as shown } from "./money.js";
-import { grid, make } from "./page.js";
-import { eventSeatName, orderNumber, payAt, wordsFor } from "./paying.js";
-import { moment } from "./times.js";
+/** @import { Order, Stage } from "../../../../client/npm/calls.js" */
+/** @import { RefundWords } from "../../payments/paying.js" */
+import { askAddress } from "../../desk/about.js";
+import { t } from "../../common/language.js";
+import { show as shown } from "../../common/money.js";
+import { grid, make } from "../../common/page.js";
+import { eventSeatName, orderNumber, payAt, wordsFor } from "../../payments/paying.js";
+import { moment } from "../../common/times.js";
 
 /** @type {Record<Stage, [kind: string, text: string]>} */
 const STAGES = {

@@ -5,13 +5,13 @@
  * finds the place that is there. Numbers change often, so they are no live region: a change of state is told to those who
  * listen at once, a new position once a minute.
  */
-/** @import { EventEvents, QueuePlace, QueueState, WaitingRoom as Room } from "./spacegrid.js" */
-import { locale, t } from "./language.js";
+/** @import { EventEvents, QueuePlace, QueueState, WaitingRoom as Room } from "../../../../client/npm/spacegrid.js" */
+import { locale, t } from "../../common/language.js";
 import { checkDraw } from "./draw.js";
-import { isKnown } from "./identity.js";
-import { announce, answerOf, at, codeOf, Countdown, duration, failureText, grid, say, show, spokenDuration } from "./page.js";
-import { device, store, stored, tab } from "./storage.js";
-import { moment } from "./times.js";
+import { isKnown } from "../../accounts/identity.js";
+import { announce, answerOf, at, codeOf, Countdown, duration, failureText, grid, say, show, spokenDuration } from "../../common/page.js";
+import { device, store, stored, tab } from "../../common/storage.js";
+import { moment } from "../../common/times.js";
 
 /** How often those who have not joined see anew how the room stands. */
 const LOOK_INTERVAL_MS = 15_000;

@@ -1,10 +1,10 @@
 /** Discounts: the ticket type of each held seat, and a promo code. Loaded only for events that have concessions or codes. */
 /** @import { Basket } from "./basket.js" */
-/** @import { PriceGroup, SeatPrice } from "./calls.js" */
-/** @import { Hold } from "./spacegrid.js" */
-import { locale, t } from "./language.js";
-import { show as money } from "./money.js";
-import { announce, at, grid, make, say, show } from "./page.js";
+/** @import { PriceGroup, SeatPrice } from "../../../../client/npm/calls.js" */
+/** @import { Hold } from "../../../../client/npm/spacegrid.js" */
+import { locale, t } from "../../common/language.js";
+import { show as money } from "../../common/money.js";
+import { announce, at, grid, make, say, show } from "../../common/page.js";
 
 /** "Children (−50%)" @param {PriceGroup} group */
 function groupWords({ name, off: { percent, amount } }) {

@@ -1,13 +1,13 @@
 /** Returning tickets: the refund that each ticket is entitled to, and the dialog that confirms a return. */
 /**
- * @import { HeldTicket, RefundOffer, ReturnTerms } from "./calls.js"
+ * @import { HeldTicket, RefundOffer, ReturnTerms } from "../../../../client/npm/calls.js"
  * @import { Outing, Ticket } from "./tickets.js"
  * @typedef {HeldTicket & Pick<ReturnTerms, "order_id" | "is_payer">} Terms
  */
-import { t } from "./language.js";
-import { show as money, sum } from "./money.js";
-import { answerOf, at, grid, show } from "./page.js";
-import { seatName } from "./paying.js";
+import { t } from "../../common/language.js";
+import { show as money, sum } from "../../common/money.js";
+import { answerOf, at, grid, show } from "../../common/page.js";
+import { seatName } from "../../payments/paying.js";
 import { openDeadlines, shareText } from "./returnpolicy.js";
 
 /** Tickets are shown without their terms if these take longer. */

@@ -1,8 +1,8 @@
 /** An event's return policy for new purchases, as dates and in words. */
-/** @import { SaleRules } from "./calls.js" */
+/** @import { SaleRules } from "../../../../client/npm/calls.js" */
 /** @typedef {{until: string, percent: number}} Deadline */
-import { locale, t } from "./language.js";
-import { when } from "./times.js";
+import { locale, t } from "../../common/language.js";
+import { when } from "../../common/times.js";
 
 const HOUR_MS = 3_600_000;
 

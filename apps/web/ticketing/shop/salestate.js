@@ -1,10 +1,10 @@
 /** The on-sale status by the server's clock, and the current price phase, shown at the top of an event's page. */
-/** @import { PhasePrices, Show } from "./calls.js" */
-/** @import { Money } from "./spacegrid.js" */
+/** @import { PhasePrices, Show } from "../../../../client/npm/calls.js" */
+/** @import { Money } from "../../../../client/npm/spacegrid.js" */
 /** @typedef {{starts_at: string, on_sale_at: string, off_sale_at?: string | null, time_zone?: string}} Times */
-import { t } from "./language.js";
-import { at, duration, grid, show } from "./page.js";
-import { when } from "./times.js";
+import { t } from "../../common/language.js";
+import { at, duration, grid, show } from "../../common/page.js";
+import { when } from "../../common/times.js";
 
 /** The countdown starts this long before the on-sale. Until then, only the date is shown. */
 const COUNTED_DOWN_MS = 48 * 3_600_000;

@@ -1,10 +1,10 @@
 /** The rows of the basket's seat lists. */
-/** @import { Money } from "./spacegrid.js" */
-/** @import { Seat } from "./venue.js" */
-import { t } from "./language.js";
-import { make } from "./elements.js";
-import { show as money } from "./money.js";
-import { signWords } from "./seatwords.js";
+/** @import { Money } from "../../../../client/npm/spacegrid.js" */
+/** @import { Seat } from "../hall/venue.js" */
+import { t } from "../../common/language.js";
+import { make } from "../../common/elements.js";
+import { show as money } from "../../common/money.js";
+import { signWords } from "../hall/seatwords.js";
 
 /**
  * A row with the seats' name, features and price, and a button to remove them.

@@ -1,10 +1,10 @@
 /** Quantity steppers for standing areas, which have no seats to tap. */
-/** @import { HallView } from "./hallview.js" */
-/** @import { Row, Seat } from "./venue.js" */
-import { t } from "./language.js";
-import { make, show } from "./elements.js";
-import { show as money } from "./money.js";
-import { grouped, KIND_WORDS, rowWords, signWords } from "./seatwords.js";
+/** @import { HallView } from "../hall/hallview.js" */
+/** @import { Row, Seat } from "../hall/venue.js" */
+import { t } from "../../common/language.js";
+import { make, show } from "../../common/elements.js";
+import { show as money } from "../../common/money.js";
+import { grouped, KIND_WORDS, rowWords, signWords } from "../hall/seatwords.js";
 
 /** Picks `count` seats from a random offset. If all buyers took the first ones, their requests would collide. @param {Seat[]} seats @param {number} count */
 export function anyOf(seats, count) {

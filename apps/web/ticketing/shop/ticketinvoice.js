@@ -1,15 +1,15 @@
 /** The invoice for a ticket order: asks for the billing address, and shows the invoice and its credit notes on screen and in print. */
-/** @import { InvoicedEvent, Money, Order, Party, ReplacedInvoice, Show, TicketCreditNote, TicketInvoice } from "./calls.js" */
-/** @import { Spacegrid } from "./spacegrid.js" */
-import { BillingFields } from "./billing.js";
-import { percentText } from "./costs.js";
-import { pair, partyPart } from "./documents.js";
-import { t } from "./language.js";
-import { less, show as money } from "./money.js";
-import { answerOf, grid, make } from "./page.js";
-import { eventSeatName, learnRows } from "./paying.js";
-import { askFirst } from "./question.js";
-import { day, when } from "./times.js";
+/** @import { InvoicedEvent, Money, Order, Party, ReplacedInvoice, Show, TicketCreditNote, TicketInvoice } from "../../../../client/npm/calls.js" */
+/** @import { Spacegrid } from "../../../../client/npm/spacegrid.js" */
+import { BillingFields } from "../../payments/billing.js";
+import { percentText } from "../../auctions/costs.js";
+import { pair, partyPart } from "../../auctions/documents.js";
+import { t } from "../../common/language.js";
+import { less, show as money } from "../../common/money.js";
+import { answerOf, grid, make } from "../../common/page.js";
+import { eventSeatName, learnRows } from "../../payments/paying.js";
+import { askFirst } from "../../common/question.js";
+import { day, when } from "../../common/times.js";
 
 /** Whether the order has an invoice, or one can be issued. @param {Order} order @param {Pick<Show, "billing"> | null | undefined} show */
 export const mayHaveInvoice = (order, show) => order.stage === "paid" && (typeof order.invoice === "number" || Boolean(show?.billing.issuer));

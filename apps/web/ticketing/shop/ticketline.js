@@ -1,9 +1,9 @@
 /** A ticket as shown to its holder on the event's page. */
-/** @import { Ticket } from "./spacegrid.js" */
-import { t } from "./language.js";
-import { make } from "./elements.js";
-import { show as money } from "./money.js";
-import { codePicture } from "./paying.js";
+/** @import { Ticket } from "../../../../client/npm/spacegrid.js" */
+import { t } from "../../common/language.js";
+import { make } from "../../common/elements.js";
+import { show as money } from "../../common/money.js";
+import { codePicture } from "../../payments/paying.js";
 
 /** @param {Ticket} ticket @param {string} seat the display name */
 export function ticketLine(ticket, seat) {

@@ -1,23 +1,23 @@
 /** An event with the visitor's tickets for it: their codes, and saving, transferring and returning them. */
-/** @import { Order, SaleRules } from "./calls.js" */
+/** @import { Order, SaleRules } from "../../../../client/npm/calls.js" */
 /** @import { KeptEvent } from "./pocket.js" */
 /** @import { Terms } from "./returning.js" */
-/** @import { EventDescription, OwnTicket, Spacegrid } from "./spacegrid.js" */
+/** @import { EventDescription, OwnTicket, Spacegrid } from "../../../../client/npm/spacegrid.js" */
 /**
  * @typedef {OwnTicket & {client: Spacegrid, order?: Order, name?: string, picture?: string, terms?: Terms, isOffered: boolean}} Ticket includes
  *   its owner's client, and the name that it was bought for
  * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], isOfCounter: boolean, isOver: boolean}} Outing `isOfCounter`: has a box office order
  * @typedef {{forms: string[], onDone: (text: string) => void}} Offered the export formats, and a callback for completed actions
  */
-import { askAddress } from "./about.js";
-import { attempt } from "./forms.js";
-import { t } from "./language.js";
-import { at, grid, make } from "./page.js";
-import { seatName, shortOf } from "./paying.js";
+import { askAddress } from "../../desk/about.js";
+import { attempt } from "../../accounts/forms.js";
+import { t } from "../../common/language.js";
+import { at, grid, make } from "../../common/page.js";
+import { seatName, shortOf } from "../../payments/paying.js";
 import { openOffers, returnTicket } from "./returning.js";
 import { policyText } from "./returnpolicy.js";
-import { moment, when } from "./times.js";
-import { transfer } from "./transfer.js";
+import { moment, when } from "../../common/times.js";
+import { transfer } from "../../accounts/transfer.js";
 import { codeParts } from "./unplugged.js";
 
 /** By this time the browser has saved the file, so its object URL can be revoked. */

@@ -2,15 +2,15 @@
  * The payment section for held seats: the status of an earlier payment, the wallet's share, and the pay button. The amount on the
  * button is the amount that the payment page charges.
  */
-/** @import { OrderChanged, Own, Person, Posted } from "./calls.js" */
-/** @import { Hold, Money } from "./spacegrid.js" */
-import { t } from "./language.js";
-import { at, failureText, grid, say, show, watchOwn } from "./page.js";
-import { isByLink } from "./identity.js";
-import { minorOf, digitsOf, show as money, sum } from "./money.js";
-import { keepBuyer, readPerson, showBuyer } from "./buyer.js";
+/** @import { OrderChanged, Own, Person, Posted } from "../../../../client/npm/calls.js" */
+/** @import { Hold, Money } from "../../../../client/npm/spacegrid.js" */
+import { t } from "../../common/language.js";
+import { at, failureText, grid, say, show, watchOwn } from "../../common/page.js";
+import { isByLink } from "../../accounts/identity.js";
+import { minorOf, digitsOf, show as money, sum } from "../../common/money.js";
+import { keepBuyer, readPerson, showBuyer } from "../../accounts/buyer.js";
 import { PaymentPage } from "./checkout.js";
-import { moment } from "./times.js";
+import { moment } from "../../common/times.js";
 
 /** @param {Money} whole @param {Money} part @returns {Money} */
 const without = (whole, part) => /** @type {Money} */ (sum([whole, { ...part, amount: `-${part.amount}` }]));

@@ -1,11 +1,11 @@
 /** Offline tickets: stores them while online, and shows them with their age while offline. */
 /** @import { KeptEvent, KeptTicket, Pocket } from "./pocket.js" */
-import { hasAccount, hasLogin, isKnown, ownName } from "./identity.js";
-import { languageFile, t } from "./language.js";
-import { at, make, say, show } from "./page.js";
-import { seatName } from "./paying.js";
+import { hasAccount, hasLogin, isKnown, ownName } from "../../accounts/identity.js";
+import { languageFile, t } from "../../common/language.js";
+import { at, make, say, show } from "../../common/page.js";
+import { seatName } from "../../payments/paying.js";
 import { emptyPocket, fillPocket, isOnDevice, pocketOf } from "./pocket.js";
-import { when } from "./times.js";
+import { when } from "../../common/times.js";
 
 /** The stored tickets are shown if the gateway has not responded within this time. */
 const PATIENCE_MS = 2_500;

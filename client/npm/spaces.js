@@ -1,0 +1,490 @@
+/**
+ * Spaces for the client in spacegrid.js. This is a module of its own, so that pages without spaces do not load it.
+ *
+ *     const sessions = new Space(grid, "sessions");
+ *     await sessions.write("ada", { cart: [] }, { ttlMs: 60_000 });
+ *
+ * Types: spaces.d.ts beside this file, which `./spaces.js` means below.
+ * @module
+ */
+/**
+ * @import { Detail, Message, Spacegrid, SpacegridError } from "./spacegrid.js"
+ * @import { CallOptions, Entry, Filter, Query, Space as Declared, WatchHandlers } from "./spaces.js"
+ */
+import { Doubt, errorOf, newKey } from "./spacegrid.js";
+
+/**
+ * @typedef {{type: string, id?: unknown, data: any, code: string, message: string, detail?: Detail}} Answer
+ * @typedef {{cursor: string | null, isOpen: boolean, isCurrent: boolean, isLive: boolean, close: () => void}} Subscription
+ * @typedef {{parseExact: (text: string) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown) => void,
+ *   backoffMs: (attempt: number) => number}} Helpers
+ * @typedef {Spacegrid & {deadlineMs: number, _helpers: Helpers, _nextId: number, _socket: WebSocket | null, _pingId: string,
+ *   _wake(): void, _ping(): void, _checkGateway(): void, _tellLive(): void, _emit(name: "error", error: Error): void,
+ *   _subscribe(topic: object, handlers: object): Subscription, on(name: "_answer", listener: (answer: Answer) => void): void}} Client
+ *   the client with the private parts that this module uses
+ * @typedef {{id: number, space: string, type: string, key?: string, text: string, bytes: number, isWaiting: boolean, queue: Set<Call>, attempt: number,
+ *   isSent?: boolean, doubt: Doubt, lastError?: SpacegridError, retry?: ReturnType<typeof setTimeout>,
+ *   finish: (error: SpacegridError | null, data?: unknown) => void}} Call
+ */
+
+/** A gateway closes the connection if a message is longer. */
+const MESSAGE_BYTES_MAX = 65_536;
+const BATCH_ENVELOPE_BYTES = 64;
+/** A gateway runs this many calls of a batch at once. A longer batch would wait for several commits in a row. */
+const BATCH_CALLS_MAX = 32;
+/** At 64 a gateway stops reading, and would not answer pings. Waiting takes do not count. */
+const MESSAGES_IN_FLIGHT_MAX = 32;
+/** Unfinished calls of one client; the next fails with `too_many_requests`. */
+const CALLS_MAX = 100_000;
+/** A gateway admits 2,000 messages a second. Near that rate, calls wait and form larger batches. */
+const MESSAGE_INTERVAL_MS = 0.55;
+const BURST_MS = 20;
+/** Retries must end before the grid forgets their idempotency key, after ten minutes. */
+const DEADLINE_MS_MAX = 480_000;
+/** A longer wait is split into several requests. This also bounds how long an aborted take waits at the gateway. */
+const WAIT_MS_MAX = 20_000;
+/** Silence before a ping while calls are unanswered, so that a frozen gateway is left before their deadline. */
+const SILENCE_MS_MAX = 1_000;
+/** The routes for calls that are too long for a message. @type {Record<string, string | undefined>} */
+const PATHS = { space_write: "/v1/space-writes", space_patch: "/v1/space-patches", space_batch: "/v1/space-batches" };
+
+/** Sends the calls of all spaces of one client: in batches, and again under the same keys until their deadlines. */
+class Batcher {
+  /** @param {Client} client */
+  constructor(client) {
+    this.client = client;
+    /** All that are unfinished. @type {Set<Call>} */
+    this.calls = new Set();
+    /** Reads are batched apart, so that they do not wait for a commit. @type {Set<Call>} */
+    this.reads = new Set();
+    /** @type {Set<Call>} */
+    this.writes = new Set();
+    /** @type {Set<Call>} */
+    this.singles = new Set();
+    this.turn = 0;
+    /** By message ID. @type {Map<unknown, Call[]>} */
+    this.inFlight = new Map();
+    /** @type {Map<unknown, Call[]>} */
+    this.waitingTakes = new Map();
+    this.isScheduled = false;
+    /** When the messages sent so far would have left at the steady rate. */
+    this.pacedUntil = 0;
+    /** @type {ReturnType<typeof setInterval> | undefined} */
+    this.watchdog = undefined;
+    client.on("_answer", (answer) => this.onAnswer(answer));
+    client.on("status", () => this.onStatus());
+    client.on("error", (error) => {
+      // A call that may have run waits for its deadline or for a valid token.
+      if ("code" in error && error.code === "unauthenticated") {
+        [...this.calls].filter((call) => !call.doubt.isRaised).forEach((call) => call.finish(/** @type {SpacegridError} */ (error)));
+      }
+    });
+  }
+
+  /** @param {string} type @param {{space: string, wait_ms?: number}} data @param {CallOptions} options @returns {Promise<any>} */
+  async call(type, data, { deadlineMs = this.client.deadlineMs, signal, idempotencyKey }) {
+    const { client } = this;
+    const key = type === "space_read" || type === "space_query" ? undefined : idempotencyKey ?? newKey();
+    if (client.status === "closed" || signal?.aborted) {
+      throw aborted(key);
+    }
+    if (this.calls.size >= CALLS_MAX) {
+      throw errorOf("too_many_requests", `${CALLS_MAX} calls are unfinished: await some before making more`, { key });
+    }
+    client._helpers.checkNumbers(data);
+    const id = client._nextId++;
+    // The text is fixed now, so that a caller who changes the value afterwards changes no retry.
+    const json = client._helpers.stringifyExact(data);
+    const text = `${JSON.stringify({ type, id, key }).slice(0, -1)},"data":${json}}`;
+    const bytes = new TextEncoder().encode(text).length;
+    const waitMs = data.wait_ms ?? 0;
+    // A take that is resent just before its wait ends waits once more.
+    const timeoutMs = Math.min(deadlineMs, DEADLINE_MS_MAX) + 2 * waitMs;
+    if (bytes > MESSAGE_BYTES_MAX) {
+      const path = PATHS[type];
+      if (!path) {
+        throw errorOf("message_too_large", `the call has ${bytes} bytes: shorten its key or filter`);
+      }
+      return client.post(path, client._helpers.parseExact(json), { key, deadlineMs: timeoutMs, signal });
+    }
+    const batched = key === undefined ? this.reads : this.writes;
+    const queue = waitMs > 0 || type === "space_query" ? this.singles : batched;
+    return new Promise((resolve, reject) => {
+      /** @type {Call["finish"]} */
+      const finish = (error, reply) => {
+        clearTimeout(timer);
+        clearTimeout(call.retry);
+        signal?.removeEventListener("abort", abort);
+        queue.delete(call);
+        this.calls.delete(call);
+        error ? reject(key ? call.doubt.resolve(error, key) : error) : resolve(reply);
+      };
+      /** @type {Call} */
+      const call = { id, space: data.space, type, key, text, bytes, isWaiting: waitMs > 0, queue, attempt: 0, doubt: new Doubt(), finish };
+      const abort = () => finish(aborted(key));
+      const timer = setTimeout(() => finish(timedOut(call)), timeoutMs);
+      signal?.addEventListener("abort", abort);
+      this.calls.add(call);
+      this.enqueue(call);
+      client._wake();
+    });
+  }
+
+  /** @param {Call} call */
+  enqueue(call) {
+    call.queue.add(call);
+    this.schedule();
+  }
+
+  schedule(delayMs = 0) {
+    if (!this.isScheduled) {
+      this.isScheduled = true;
+      delayMs > 0 ? setTimeout(() => this.flush(), delayMs) : queueMicrotask(() => this.flush());
+    }
+  }
+
+  flush() {
+    this.isScheduled = false;
+    const queues = [this.reads, this.writes, this.singles];
+    while (this.client.status === "open" && this.inFlight.size < MESSAGES_IN_FLIGHT_MAX && queues.some((queue) => queue.size > 0)) {
+      const delayMs = this.pacedUntil - BURST_MS - performance.now();
+      if (delayMs > 0) {
+        this.schedule(delayMs);
+        return;
+      }
+      this.turn = (this.turn + 1) % queues.length;
+      if (queues[this.turn].size > 0) {
+        this.sendFrom(queues[this.turn]);
+      }
+    }
+  }
+
+  /** Sends one message. @param {Set<Call>} queue */
+  sendFrom(queue) {
+    const { client } = this;
+    const calls = [];
+    let bytes = BATCH_ENVELOPE_BYTES;
+    for (const call of queue) {
+      bytes += call.bytes + 1;
+      if (calls.length > 0 && (bytes > MESSAGE_BYTES_MAX || calls.length === BATCH_CALLS_MAX || queue === this.singles)) {
+        break;
+      }
+      queue.delete(call);
+      call.isSent = true;
+      call.doubt.sent();
+      calls.push(call);
+    }
+    const id = calls.length === 1 ? calls[0].id : client._nextId++;
+    const texts = calls.map((call) => call.text).join();
+    (calls[0].isWaiting ? this.waitingTakes : this.inFlight).set(id, calls);
+    this.pacedUntil = Math.max(this.pacedUntil, performance.now()) + MESSAGE_INTERVAL_MS;
+    client._socket?.send(calls.length === 1 ? texts : `{"type":"batch","id":${id},"calls":[${texts}]}`);
+    this.watchdog ??= setInterval(() => {
+      if (this.inFlight.size + this.waitingTakes.size > 0 && client.silentMs > SILENCE_MS_MAX && client._pingId === "") {
+        client._ping();
+      }
+    }, SILENCE_MS_MAX);
+  }
+
+  /** @param {Answer} answer */
+  onAnswer(answer) {
+    const calls = this.inFlight.get(answer.id) ?? this.waitingTakes.get(answer.id);
+    if (!calls) {
+      return;
+    }
+    this.inFlight.delete(answer.id);
+    this.waitingTakes.delete(answer.id);
+    calls.forEach((call, index) => this.settle(call, calls.length > 1 && answer.type === "reply" ? answer.data.answers[index] : answer));
+    this.schedule();
+  }
+
+  /** @param {Call} call @param {Answer} answer */
+  settle(call, answer) {
+    if (answer.code === "unavailable") {
+      this.client._checkGateway();
+    }
+    call.isSent = false;
+    if (!this.calls.has(call)) {
+      if (call.type === "space_take" && answer.data?.entry) {
+        this.releaseAbandoned(call.space, answer.data.entry);
+      }
+    } else if (answer.type === "reply") {
+      call.finish(null, answer.data);
+    } else {
+      const error = errorOf(answer.code, answer.message, { detail: answer.detail, key: call.key });
+      call.doubt.rejected(error);
+      if (error.isRetryable) {
+        call.lastError = error;
+        call.retry = setTimeout(() => this.enqueue(call), error.retryAfterMs ?? this.client._helpers.backoffMs(call.attempt++));
+      } else {
+        call.finish(error);
+      }
+    }
+  }
+
+  /** Returns an entry whose taker has given up. @param {string} space @param {Entry} entry */
+  releaseAbandoned(space, { key, version, leased_until }) {
+    const lease = { space, key, version };
+    if (leased_until) {
+      // If this fails, the lease lapses.
+      this.call("space_release", lease, {}).catch(() => {});
+    } else {
+      this.client._emit("error", errorOf("aborted", `an aborted take has removed an entry of ${space}: take with \`leaseMs\``));
+    }
+  }
+
+  onStatus() {
+    if (this.client.status === "open") {
+      this.schedule();
+      return;
+    }
+    clearInterval(this.watchdog);
+    this.watchdog = undefined;
+    this.inFlight.clear();
+    this.waitingTakes.clear();
+    for (const call of this.calls) {
+      if (this.client.status === "closed") {
+        call.finish(aborted(call.key));
+      } else if (call.isSent) {
+        call.isSent = false;
+        call.queue.add(call);
+      }
+    }
+  }
+}
+
+/** @type {WeakMap<Spacegrid, Batcher>} */
+const batchers = new WeakMap();
+
+/** @param {string} [key] */
+function aborted(key) {
+  return errorOf("aborted", "the client was closed, or the call was aborted", { key });
+}
+
+/** @param {Partial<Call>} call */
+function timedOut({ key, doubt, lastError }) {
+  return (key && doubt?.isRaised ? null : lastError) ?? errorOf("deadline_exceeded", "no answer in time: check that a gateway is reachable", { key });
+}
+
+/** Gives options their names in the protocol. Unknown ones are sent too, so that the gateway rejects a typo. @param {object} options */
+function toWire(options) {
+  return Object.fromEntries(Object.entries(options).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
+}
+
+/** JSON drops `undefined`, which would widen the filter to other entries. @param {Filter} filter */
+function checkFilter(filter) {
+  if (typeof filter !== "object") {
+    throw errorOf("bad_request", "a filter is an object, such as { prefix: \"a/\" }");
+  }
+  const selectors = Object.entries(filter).filter(([name]) => name === "key" || name === "group");
+  const missing = selectors.find(([, value]) => value === undefined || value === null)
+    ?? Object.entries(filter.where ?? {}).find(([, value]) => value === undefined);
+  if (missing) {
+    throw errorOf("bad_request", `\`${missing[0]}\` has no value: give it one, or leave it out`);
+  }
+}
+
+export class Space {
+  /** @param {Spacegrid} grid @param {string} name */
+  constructor(grid, name) {
+    this.name = name;
+    this._client = /** @type {Client} */ (grid);
+    this._batcher = batchers.get(grid) ?? new Batcher(this._client);
+    batchers.set(grid, this._batcher);
+  }
+
+  /** @param {string} type @param {object} fields @param {CallOptions} [options] */
+  async _call(type, fields, options = {}) {
+    const { deadlineMs, signal, idempotencyKey, ...rest } = options;
+    // Elsewhere in the client, the option `key` is the idempotency key.
+    if (typeof options !== "object" || ("key" in rest && "key" in fields)) {
+      throw errorOf("bad_request", "options are an object such as { ttlMs, ifVersion, idempotencyKey }, without `key`");
+    }
+    return this._batcher.call(type, { ...toWire(rest), ...fields, space: this.name }, { deadlineMs, signal, idempotencyKey });
+  }
+
+  /** @type {Declared["write"]} */
+  write(key, value, options) {
+    return this._call("space_write", { key, value }, options);
+  }
+
+  /** @type {Declared["read"]} */
+  async read(key, options) {
+    return (await this._call("space_read", { key }, options)).entry;
+  }
+
+  /** @type {Declared["delete"]} */
+  async delete(key, options) {
+    return (await this._call("space_delete", { key }, options)).deleted;
+  }
+
+  /** @type {Declared["patch"]} */
+  patch(key, patch, options) {
+    return this._call("space_patch", { key, patch }, options);
+  }
+
+  /** @type {Declared["increment"]} */
+  increment(key, by, options) {
+    return this._call("space_increment", { key, by: by ?? 1 }, options);
+  }
+
+  /** @type {Declared["batch"]} */
+  async batch(operations, options) {
+    return (await this._call("space_batch", { operations: operations.map(toWire) }, options)).results;
+  }
+
+  /** @type {Declared["query"]} */
+  async query(query = {}) {
+    checkFilter(query);
+    return this._call("space_query", {}, query);
+  }
+
+  /** @param {Query} [query] @returns {AsyncIterable<Entry>} */
+  async *queryAll(query = {}) {
+    checkFilter(query);
+    let { after } = query;
+    do {
+      const page = await this.query({ ...query, after, partial: undefined });
+      yield* page.items;
+      after = page.next;
+    } while (after);
+  }
+
+  /** @type {Declared["take"]} */
+  async take(take = {}) {
+    checkFilter(take);
+    const { waitMs = 0, ...options } = take;
+    if ("wait_ms" in options) {
+      throw errorOf("bad_request", "write `wait_ms` as `waitMs`");
+    }
+    const until = performance.now() + waitMs;
+    for (let leftMs = waitMs, round = 0; ; leftMs = until - performance.now()) {
+      const { entry } = await this._call("space_take", { wait_ms: Math.ceil(Math.max(0, Math.min(leftMs, WAIT_MS_MAX))) }, options);
+      if (entry || leftMs <= WAIT_MS_MAX) {
+        return entry;
+      }
+      // The grid may have recorded the miss under this key.
+      options.idempotencyKey &&= `${take.idempotencyKey}/${++round}`;
+    }
+  }
+
+  /** @type {Declared["ack"]} */
+  async ack({ key, version }, options) {
+    await this._call("space_ack", { key, version }, options);
+  }
+
+  /** @type {Declared["renew"]} */
+  async renew(entry, options) {
+    Object.assign(entry, await this._call("space_renew", { key: entry.key, version: entry.version }, options));
+  }
+
+  /** @type {Declared["release"]} */
+  async release({ key, version }, options) {
+    await this._call("space_release", { key, version }, options);
+  }
+
+  /** @param {Filter & {from?: string | null}} filter @param {WatchHandlers} handlers */
+  watch(filter, handlers) {
+    const client = this._client;
+    checkFilter(filter);
+    client._helpers.checkNumbers(filter);
+    const { prefix, where, from, ...rest } = filter;
+    if (Object.keys(rest).length > 0) {
+      throw errorOf("bad_request", `a watch takes \`prefix\`, \`where\` and \`from\`, not \`${Object.keys(rest)[0]}\``);
+    }
+    const id = newKey().replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+    const topic = { topic: "space", topic_id: id, space: this.name, prefix, where: where && { ...where }, from: from ?? undefined };
+    const onError = (/** @type {SpacegridError} */ error) => (handlers.onError ? handlers.onError(error) : client._emit("error", error));
+    /** @param {string} type @param {any} data @param {Message} message */
+    const onEvent = (type, data, message) => {
+      const wasCurrent = subscription.isCurrent;
+      if (type === "space_ended") {
+        subscription.close();
+        onError(errorOf(data.code, data.message));
+      } else if (type === "space_changes") {
+        if (data.reset) {
+          subscription.cursor = message.cursor ?? null;
+        }
+        subscription.isCurrent = data.synced;
+        handlers.onChanges(data);
+      }
+      if (subscription.isCurrent !== wasCurrent) {
+        client._tellLive();
+      }
+    };
+    const subscription = client._subscribe(topic, { onEvent, onError });
+    // Only the first request, which may have left already, takes the cursor from the topic.
+    topic.from = undefined;
+    subscription.cursor = from ?? null;
+    return subscription;
+  }
+
+  /** @type {Declared["liveCopy"]} */
+  liveCopy(filter = {}, options = {}) {
+    const client = this._client;
+    const { signal, deadlineMs = client.deadlineMs } = options;
+    /** @type {Map<string, Entry>} */
+    const entries = new Map();
+    /** A snapshot goes into another map until it is complete. */
+    let target = entries;
+    let isLoaded = false;
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted || Object.hasOwn(filter, "from")) {
+        throw signal?.aborted ? aborted() : errorOf("bad_request", "a live copy begins with a snapshot: leave out `from`");
+      }
+      const watch = this.watch(filter, {
+        onChanges({ reset, changes, synced }) {
+          target = reset ? new Map() : target;
+          changes.forEach((change) => ("removed" in change ? target.delete(change.key) : target.set(change.key, change)));
+          const isComplete = synced && target !== entries;
+          if (isComplete) {
+            entries.clear();
+            target.forEach((entry, key) => entries.set(key, entry));
+            target = entries;
+            endLoading();
+            resolve(copy);
+          } else if (!isLoaded) {
+            clearTimeout(timer);
+            timer = startTimer();
+          }
+          if (isComplete || (target === entries && changes.length > 0)) {
+            options.onChange?.(entries);
+          }
+        },
+        onError(error) {
+          if (isLoaded) {
+            options.onError ? options.onError(error) : client._emit("error", error);
+          } else {
+            fail(error);
+          }
+        },
+      });
+      const copy = {
+        entries,
+        get isLive() {
+          return watch.isLive;
+        },
+        close: () => watch.close(),
+      };
+      const endLoading = () => {
+        isLoaded = true;
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", abort);
+        listeners.forEach((stop) => stop());
+      };
+      const fail = (/** @type {Error} */ error) => {
+        endLoading();
+        watch.close();
+        reject(error);
+      };
+      const abort = () => fail(aborted());
+      const startTimer = () => setTimeout(() => fail(timedOut({})), Math.min(deadlineMs, DEADLINE_MS_MAX));
+      let timer = startTimer();
+      const listeners = [
+        client.on("status", ({ status }) => status === "closed" && abort()),
+        client.on("error", (error) => "code" in error && error.code === "unauthenticated" && fail(error)),
+      ];
+      signal?.addEventListener("abort", abort);
+    });
+  }
+}
