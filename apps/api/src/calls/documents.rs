@@ -1,6 +1,6 @@
 //! Generates the API documents from the tables of calls and topics. They are checked in, and a test keeps them current.
 //!
-//! `UPDATE_DOCUMENTS=1 cargo test -p app-api --lib calls::documents` rewrites them. Parts without the mark `x-declared` are
+//! `UPDATE_DOCUMENTS=1 cargo test -p app-api --lib calls::documents` rewrites them. `apps/api/documents/` has the parts that are
 //! written by hand: pages, logins, admin routes, and the messages of a connection itself.
 
 mod asyncapi;
@@ -22,13 +22,18 @@ use schemas::ApiSchemas;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
-fn check(name: &str, generate: impl Fn(&ApiSchemas, &str) -> String) {
+fn source(name: &str) -> Value {
+    let text = std::fs::read_to_string(format!("{ROOT}/apps/api/documents/{name}"))
+        .expect("a source file");
+    serde_json::from_str(&text).unwrap_or_else(|error| panic!("{name}: {error}"))
+}
+
+fn check(name: &str, generated: &str) {
     let path = Path::new(ROOT).join(name);
-    let current = std::fs::read_to_string(&path).unwrap_or_default();
-    let generated = generate(&ApiSchemas::new(), &current);
     if std::env::var_os("UPDATE_DOCUMENTS").is_some() {
-        std::fs::write(&path, &generated).expect("written");
+        std::fs::write(&path, generated).expect("written");
     } else {
+        let current = std::fs::read_to_string(&path).unwrap_or_default();
         let hint = "UPDATE_DOCUMENTS=1 cargo test -p app-api --lib calls::documents";
         assert!(generated == current, "{name} is out of date: {hint}");
     }
@@ -36,23 +41,18 @@ fn check(name: &str, generate: impl Fn(&ApiSchemas, &str) -> String) {
 
 #[test]
 fn api_documents_match_the_call_table() {
-    let json = |amend: fn(&ApiSchemas, &mut Value)| {
-        move |described: &ApiSchemas, text: &str| {
-            let mut document = serde_json::from_str(text).expect("JSON");
-            amend(described, &mut document);
-            described.add_schemas(&mut document);
-            serde_json::to_string_pretty(&document).expect("JSON") + "\n"
-        }
+    let (described, selections) = (ApiSchemas::new(), source("platform.json"));
+    let check_both = |name: &str, amend: fn(&ApiSchemas, &mut Value)| {
+        let mut document = source(name);
+        amend(&described, &mut document);
+        described.add_schemas(&mut document);
+        check(&format!("apps/web/api/{name}"), &format!("{document:#}\n"));
+        let subset = platform_subset(document, &selections[name]);
+        check(&format!("web/api/{name}"), &format!("{subset:#}\n"));
     };
-    check("apps/web/api/openapi.json", json(openapi::amend));
-    check("apps/web/api/asyncapi.json", json(asyncapi::amend));
-    for name in ["web/api/openapi.json", "web/api/asyncapi.json"] {
-        let full = std::fs::read_to_string(format!("{ROOT}/apps/{name}")).expect("a document");
-        check(name, |_, current| platform_subset(&full, current));
-    }
-    check("client/npm/calls.d.ts", |described, _| {
-        typescript::types(described)
-    });
+    check_both("openapi.json", openapi::amend);
+    check_both("asyncapi.json", asyncapi::amend);
+    check("client/npm/calls.d.ts", &typescript::types(&described));
 }
 
 #[test]

@@ -39,10 +39,8 @@ fn row(metric: &Metric) -> String {
 fn the_manual_has_the_tables_of_the_catalogue() {
     let path = root().join("docs/reference/metrics.md");
     let before = fs::read_to_string(&path).expect("the manual");
-    let (head, _) = before
-        .split_once("## Sales\n")
-        .expect("where the tables begin");
-    let mut manual = head.to_owned();
+    let introduction = root().join("cli/platform/src/telemetry/manual.md.in");
+    let mut manual = fs::read_to_string(introduction).expect("the introduction") + "\n";
     for section in SECTIONS {
         let table = "| metric | kind | meaning |\n|---|---|---|\n";
         write!(manual, "## {}\n\n{table}", section.title).expect("room");

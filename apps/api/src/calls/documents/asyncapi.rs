@@ -6,13 +6,11 @@ use gateway::calls::Call;
 use gateway::protocol::topic::OWN;
 use serde_json::{Map, Value, json};
 
-use super::schemas::{ApiSchemas, Event, MARK, Topic, forget_declared};
+use super::schemas::{ApiSchemas, Event, MARK, Topic};
 use crate::calls::CALLS;
 
 pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
     let messages = &mut document["components"]["messages"];
-    forget_declared(messages);
-    let by_hand = messages.clone();
     let mut generated = Map::new();
     for call in CALLS.iter() {
         generated.insert(
@@ -55,15 +53,12 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
         let named = document["operations"][operation]["messages"]
             .as_array_mut()
             .expect("a list");
-        let by_hand = by_hand.as_object().expect("an object");
-        named.retain(|known| by_hand.keys().any(|name| *known == reference(name)));
         let more = generated
             .keys()
             .filter(|name| described.calls.contains_key(name.as_str()) == are_requests);
         named.extend(more.map(reference));
     }
     let replies = document["x-reply-data"].as_object_mut().expect("an object");
-    replies.retain(|name, _| by_hand.get(name).is_some());
     for (name, (_, answer)) in &described.calls {
         replies.insert((*name).to_owned(), answer.clone());
     }

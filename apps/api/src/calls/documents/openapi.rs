@@ -3,7 +3,7 @@
 use gateway::calls::{Call, Permission};
 use serde_json::{Value, json};
 
-use super::schemas::{ApiSchemas, MARK, forget_declared, never_null};
+use super::schemas::{ApiSchemas, MARK, never_null};
 use crate::calls::CALLS;
 
 /// Routes that are described by hand and have a standard path too: the method, the released path, the standard path, and the
@@ -49,9 +49,6 @@ const ROUTE_ALIASES: [[&str; 4]; 7] = [
 ];
 
 pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
-    let paths = document["paths"].as_object_mut().expect("an object");
-    paths.values_mut().for_each(forget_declared);
-    paths.retain(|_, path| *path != json!({}));
     for call in CALLS.iter() {
         let mut operation = operation(call, &described.calls[call.name]);
         let methods = &mut document["paths"][call.path];

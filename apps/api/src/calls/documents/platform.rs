@@ -1,5 +1,7 @@
-//! The documents of a gateway without applications: the entries of the full documents that the platform's documents list.
-//! To list another route or message, add its name there with any value.
+//! The documents of a gateway without applications: a subset of the full documents.
+//!
+//! `apps/api/documents/platform.json` selects it by JSON pointers. `keep` lists the keys or items that stay, and `replace` has the
+//! values that differ.
 
 use std::collections::BTreeSet;
 
@@ -7,56 +9,28 @@ use serde_json::Value;
 
 use super::schemas::named_in;
 
-const RESUME: &str = "/components/messages/goodbye/payload/properties/data/properties/resume/items";
-
-pub(super) fn platform_subset(full: &str, current: &str) -> String {
-    let [mut document, current] =
-        [full, current].map(|text| serde_json::from_str::<Value>(text).expect("JSON"));
-    let mut lists = Vec::from(
-        [
-            "/paths",
-            "/channels/grid/messages",
-            "/components/messages",
-            "/components/schemas/Code/enum",
-            "/operations/request/messages",
-            "/operations/tell/messages",
-            "/x-reply-data",
-        ]
-        .map(str::to_owned),
-    );
-    let payloads = [
-        "subscribe",
-        "unsubscribe",
-        "resumed",
-        "snapshot",
-        "reply",
-        "error",
-    ]
-    .map(|name| format!("/components/messages/{name}/payload"));
-    for payload in payloads.iter().map(String::as_str).chain([RESUME]) {
-        let parts = [
-            "oneOf",
-            "properties",
-            "properties/topic/enum",
-            "properties/data/anyOf",
-        ];
-        lists.extend(parts.map(|part| format!("{payload}/{part}")));
-    }
-    for at in &lists {
-        match (document.pointer_mut(at), current.pointer(at)) {
-            (Some(Value::Object(all)), Some(Value::Object(own))) => {
-                all.retain(|name, _| own.contains_key(name))
+pub(super) fn platform_subset(mut document: Value, selection: &Value) -> Value {
+    for (at, kept) in selection["keep"].as_object().expect("an object") {
+        let kept = kept.as_array().expect("a list");
+        let found = match document.pointer_mut(at) {
+            Some(Value::Object(all)) => {
+                all.retain(|name, _| kept.iter().any(|kept| kept == name));
+                all.len()
             }
-            (Some(Value::Array(all)), Some(Value::Array(own))) => {
-                all.retain(|item| own.contains(item));
-                assert_eq!(all, own, "copy the changed entry of {at} by hand");
+            Some(Value::Array(all)) => {
+                all.retain(|item| kept.contains(item));
+                all.len()
             }
-            _ => {}
-        }
+            _ => 0,
+        };
+        assert_eq!(
+            found,
+            kept.len(),
+            "an entry of {at} has changed: update platform.json"
+        );
     }
-    // The one route that behaves differently.
-    if let Some(home) = document.pointer_mut("/paths/~1") {
-        *home = current["paths"]["/"].clone();
+    for (at, value) in selection["replace"].as_object().into_iter().flatten() {
+        *document.pointer_mut(at).expect("a value to replace") = value.clone();
     }
     let schemas = document["components"]["schemas"].take();
     let mut wanted = BTreeSet::new();
@@ -68,5 +42,5 @@ pub(super) fn platform_subset(full: &str, current: &str) -> String {
             named_in(schema, &mut wanted);
         }
     }
-    serde_json::to_string_pretty(&document).expect("JSON") + "\n"
+    document
 }

@@ -122,7 +122,6 @@ impl ApiSchemas {
 
     /// Adds the schemas that a document refers to, and the error codes.
     pub(super) fn add_schemas(&self, document: &mut Value) {
-        forget_declared(&mut document["components"]["schemas"]);
         let mut wanted = BTreeSet::new();
         named_in(document, &mut wanted);
         let schemas = &mut document["components"]["schemas"];
@@ -139,7 +138,6 @@ impl ApiSchemas {
             }
         }
         let codes = schemas["Code"]["enum"].as_array_mut().expect("codes");
-        codes.retain(|code| !domain_codes().iter().any(|own| code == own));
         codes.extend(domain_codes().into_iter().map(Value::from));
     }
 }
@@ -294,12 +292,6 @@ fn name_choices(schema: &mut Value) {
 
 fn is_declared(value: &Value) -> bool {
     value.get(MARK).is_some()
-}
-
-pub(super) fn forget_declared(fields: &mut Value) {
-    if let Some(fields) = fields.as_object_mut() {
-        fields.retain(|_, value| !is_declared(value));
-    }
 }
 
 /// Adds the fields of `Partial` to the schema of a response.

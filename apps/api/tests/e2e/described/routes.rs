@@ -98,6 +98,6 @@ fn every_route_is_described_and_every_description_has_a_route() {
     let gone: Vec<_> = described.difference(&routes).collect();
     assert!(
         undescribed.is_empty() && gone.is_empty(),
-        "describe {undescribed:?} in apps/web/api/openapi.json; no route leads to {gone:?}"
+        "describe {undescribed:?} in apps/api/documents/openapi.json; no route leads to {gone:?}"
     );
 }
