@@ -1,5 +1,7 @@
 //! `grid load transfers`
 
+use std::path::PathBuf;
+
 use clap::Args;
 use jiff::SignedDuration;
 
@@ -31,6 +33,9 @@ pub(crate) struct TransfersArgs {
     /// transfers
     #[arg(long, value_name = "ALPHA", value_delimiter = ',', default_values_t = [0.0, 1.5])]
     alpha: Vec<f64>,
+    /// End early once this file exists, so that a test can keep the load running through its faults
+    #[arg(long, hide = true)]
+    stop_file: Option<PathBuf>,
 }
 
 pub(super) async fn run(context: &Context, args: &TransfersArgs) -> anyhow::Result<()> {
@@ -45,6 +50,7 @@ pub(super) async fn run(context: &Context, args: &TransfersArgs) -> anyhow::Resu
         in_flight: args.in_flight as usize,
         batch: args.batch as usize,
         duration: positive_duration(args.duration, "--duration")?,
+        stop_file: args.stop_file.clone(),
         alphas: args.alpha.clone(),
         seed: random_uuid()?.as_u128() as u64,
         partitions: context.grid_file()?.partitions,

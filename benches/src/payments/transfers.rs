@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -53,6 +54,7 @@ pub(crate) struct TransferPlan {
     /// Transfers in a message.
     pub(crate) batch: usize,
     pub(crate) duration: Duration,
+    pub(crate) stop_file: Option<PathBuf>,
     /// The Zipf exponent of each phase: 0 is uniform; with 1.5, a few accounts take part in most transfers.
     pub(crate) alphas: Vec<f64>,
     pub(crate) seed: u64,
@@ -346,7 +348,7 @@ async fn phase(bank: &Arc<Bank>, plan: &TransferPlan, alpha: f64) -> anyhow::Res
     let end = began + plan.duration;
     let mut workers = JoinSet::new();
     for number in 0..plan.connections {
-        let (zipf, batch) = (Arc::clone(&zipf), plan.batch);
+        let (zipf, batch, stop_file) = (Arc::clone(&zipf), plan.batch, plan.stop_file.clone());
         let mut random = SeededRng::new(plan.seed ^ ((number as u64) << 32) ^ alpha.to_bits());
         let next = move |bank: &Bank| {
             let draw = |random: &mut SeededRng| {
@@ -359,7 +361,9 @@ async fn phase(bank: &Arc<Bank>, plan: &TransferPlan, alpha: f64) -> anyhow::Res
                     key: bank.key(),
                 }
             };
-            (Instant::now() < end).then(|| (0..batch).map(|_| draw(&mut random)).collect())
+            let is_over =
+                Instant::now() >= end || stop_file.as_ref().is_some_and(|file| file.exists());
+            (!is_over).then(|| (0..batch).map(|_| draw(&mut random)).collect())
         };
         workers.spawn(run_connection(
             Arc::clone(bank),

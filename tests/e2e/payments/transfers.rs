@@ -13,12 +13,12 @@ const ACCOUNTS: i64 = 500;
 const ACCOUNT_CENTS: i64 = 1_000_000;
 const PARTITIONS: u32 = 4;
 
-/// Waits until more money has moved. On a slow machine the load may have ended before.
 async fn await_more_transfers(grid: &Grid, load: &mut Child) {
     let before = applied_commands(grid);
     wait_for("money is under way", async || {
         let has_ended = load.try_wait().expect("our child").is_some();
-        (has_ended || applied_commands(grid) > before + 500).then_some(())
+        assert!(!has_ended, "the load must outlast the faults");
+        (applied_commands(grid) > before + 500).then_some(())
     })
     .await;
 }
@@ -61,6 +61,7 @@ fn applied_commands(grid: &Grid) -> u64 {
 async fn killed_leaders_neither_make_nor_lose_money() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (grid, _sandbox) = Grid::up_with_sandbox(folder.path(), &[]).await;
+    let stop_file = folder.path().join("stop");
     let mut load = grid.spawn(&[
         "load",
         "transfers",
@@ -68,7 +69,9 @@ async fn killed_leaders_neither_make_nor_lose_money() {
         "--accounts=500",
         "--connections=4",
         "--alpha=1.5",
-        "--duration=8s",
+        "--in-flight=1",
+        "--duration=5m",
+        &format!("--stop-file={}", stop_file.display()),
     ]);
     let backup = folder.path().join("backup");
     let backup = backup.to_str().expect("plain");
@@ -83,6 +86,8 @@ async fn killed_leaders_neither_make_nor_lose_money() {
         })
         .await;
     }
+    await_more_transfers(&grid, &mut load).await;
+    std::fs::write(&stop_file, "").expect("written");
     let mut output = String::new();
     let pipe = load.stdout.take().expect("piped");
     let read = { pipe }.read_to_string(&mut output);
