@@ -13,6 +13,8 @@ const PAUSES_SHORT: usize = 3;
 const PAUSES_FULL: usize = 8;
 /// The number of holds that shows that the other nodes make progress.
 const PROGRESS_HOLDS: usize = 25;
+/// The share of a core that a retry loop without a pause gets even beside other tests. A busy machine only lowers a share.
+const SPIN_PERCENT_MIN: f64 = 20.0;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_paused_leader_serves_no_stale_read_after_it_resumes() {
@@ -91,7 +93,7 @@ async fn disconnects(nodes: &Nodes, node: u64) -> f64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_dead_node_costs_the_idle_others_nothing() {
+async fn idle_nodes_do_not_spin_on_a_dead_peer() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let mut nodes = Nodes::start(folder.path(), "--no-database").await;
     nodes.await_state("healthy").await;
@@ -121,9 +123,9 @@ async fn a_dead_node_costs_the_idle_others_nothing() {
         disconnects(&nodes, 1).await <= lost,
         "dialling a dead node disturbs no other connection"
     );
-    println!(
-        "MEASURED idle groups: {healthy:.1} % of a core each with all nodes, {degraded:.1} % each with one \
-         dead (other tests run meanwhile)"
+    assert!(
+        degraded <= healthy + SPIN_PERCENT_MIN,
+        "each node uses {degraded:.1} % of a core, and {healthy:.1} % with all peers"
     );
     nodes.run_node(3);
     nodes.await_state("healthy").await;
