@@ -12,8 +12,8 @@ use grid_sim::{Outcome, Plan, run};
 use crate::arguments::{Run, Same};
 use crate::report;
 
-/// A seed normally takes a second or two. One that takes this long is stuck, and is killed.
-const SEED_TIME_MAX: Duration = Duration::from_secs(240);
+/// A seed that takes this long is stuck, and is killed. It needs seconds, but `./test` gives it only idle processor time.
+const SEED_TIME_MAX: Duration = Duration::from_secs(30 * 60);
 /// The interval at which a seed's process is polled for its exit.
 const CHILD_POLL_INTERVAL: Duration = Duration::from_millis(30);
 
