@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by ./up, ./test and CI: fits a build to this machine.
+# Sourced by ./up, ./test and CI: limits build jobs by cores and memory.
 
 # Prints the memory that this process can still get, in MiB; nothing if that is unknown.
 available_mib() {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by the scripts that set a machine up. A script first notes the missing tools with want_*. install_wanted then lists
+# Sourced by the scripts that set a machine up. A script first queues the missing tools with want_*. install_wanted then lists
 # them, and installs them unless NO_INSTALL is set. Only Debian's packages need root; all else goes into target/.
 
 wanted_packages=()

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by ./test and by other scripts: notes the missing programs that tests need, for install_wanted.
+# Sourced by ./test and by other scripts: queues the missing programs that tests need, for install_wanted.
 
 . ./scripts/packages.sh
 . ./scripts/database.sh
@@ -114,7 +114,7 @@ install_drill_tools() {
     fi
     have cc || want_package build-essential
     want_websockets
-    # They include `ws`, which the JavaScript client needs.
+    # These include `ws`, which the JavaScript client needs.
     want_node_tools
     install_wanted || return
     export PYTHONPATH="$PWD/benches/drivers:$PWD/benches/drivers/common:$PWD/client/python:$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1

@@ -1,4 +1,4 @@
-/** What spacegrid.d.ts declares is what spacegrid.js has, and what the gateway sends by its own descriptions. */
+/** Checks spacegrid.d.ts against spacegrid.js and the gateway's OpenAPI and AsyncAPI schemas. */
 import type { components, paths } from "described";
 import type { DeskNow, Wallets } from "../../client/npm/calls.js";
 import type * as declared from "../../client/npm/spacegrid.js";

@@ -1,12 +1,12 @@
 /**
- * Writes described.d.ts beside itself: the types of the gateway's answers and messages, from its own descriptions, which
- * the tests hold true, and `Ids`: what element of the pages has which id.
+ * Writes described.d.ts beside itself: types from the gateway's OpenAPI and AsyncAPI schemas, and `Ids`, which maps
+ * each HTML id to its element type.
  */
 import { writeFileSync } from "node:fs";
 import openapiTS, { astToString } from "openapi-typescript";
 import { names, read } from "./files.js";
 
-// The generator makes a tuple only of what names each item.
+// The generator makes a tuple only from `prefixItems`.
 const withPoints = (_, schema) =>
   schema?.items?.type === "integer" && schema.minItems === 2 && schema.maxItems === 2 ? { type: "array", prefixItems: [schema.items, schema.items] } : schema;
 
@@ -18,7 +18,7 @@ for (const [name, { payload }] of Object.entries(socket.components.messages)) {
 }
 const schemas = await openapiTS(http);
 
-// Pages may use the same id for elements of different kinds: then it is as if it were both.
+// An id used on different kinds of element gets the intersection of their types.
 const pages = names.filter((name) => name.endsWith(".html"));
 const ids = new Map();
 for (const [, tag, id] of pages.flatMap((name) => [...read(name).matchAll(/<(\w+)[^>]*?\sid="([^"]+)"/g)])) {

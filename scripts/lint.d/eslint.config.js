@@ -1,4 +1,4 @@
-/** JavaScript: what ESLint recommends; and of the pages' own, whose types tsc knows, promises that nobody waits for. */
+/** ESLint's recommended rules, plus type-aware rules for the pages and the client. */
 import js from "@eslint/js";
 import { defineConfig } from "eslint/config";
 import globals from "globals";
@@ -28,7 +28,7 @@ export default defineConfig(
       "typescript/no-base-to-string": "error",
       "typescript/no-floating-promises": "error",
       "typescript/no-for-in-array": "error",
-      // Listeners may be async: they tell the visitor themselves what went wrong.
+      // Listeners may be async: they display their own errors.
       "typescript/no-misused-promises": ["error", { checksVoidReturn: false }],
       "typescript/no-unnecessary-type-assertion": "error",
       "typescript/only-throw-error": "error",

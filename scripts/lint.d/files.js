@@ -1,4 +1,4 @@
-/** The files of web/ and apps/web/ except the console's, which are not bundled or translated, by the names under which the gateway serves them. */
+/** The files of web/ and apps/web/ by served name. The console is excluded: it is not bundled or translated. */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 

@@ -1,7 +1,7 @@
-/** Holds the files of languages against what the pages say, and the pages' refusals against the gateway's codes. */
+/** Checks the translations against the pages' text, and that each gateway error code has a message. */
 import { readdirSync } from "node:fs";
 import { read } from "./files.js";
-import { placesOf, uses } from "./sentences.js";
+import { placeholdersOf, uses } from "./sentences.js";
 
 /** The language of the keys: its file has plurals only. */
 const SOURCE = "en";
@@ -11,23 +11,23 @@ const COUNTS = Array.from({ length: 1_000 }, (_, count) => count);
 const faults = new Set();
 const fault = (file, sentence, what) => faults.add(`${file}: ${JSON.stringify(sentence)} ${what}`);
 
-/** Where each sentence is said, and whether with a count. */
-const said = new Map();
+/** Maps each sentence to its file and whether it takes a count. */
+const used = new Map();
 for (const { file, sentence, given } of uses()) {
   if (sentence === null) {
     fault(file, "t(…)", "must be given its sentence as a plain literal in double quotes");
     continue;
   }
-  const places = placesOf(sentence);
-  const isPlural = places.includes("count") || Boolean(given?.includes("count"));
+  const placeholders = placeholdersOf(sentence);
+  const isPlural = placeholders.includes("count") || Boolean(given?.includes("count"));
   const others = (names) => names.filter((name) => name !== "count").sort().join();
-  if (given !== null && (others(given) !== others(places) || (isPlural && !given.includes("count")))) {
+  if (given !== null && (others(given) !== others(placeholders) || (isPlural && !given.includes("count")))) {
     fault(file, sentence, `is given the values {${given.join(", ")}}`);
   }
-  if (said.has(sentence) && said.get(sentence).isPlural !== isPlural) {
-    fault(file, sentence, "is said both with a count and without");
+  if (used.has(sentence) && used.get(sentence).isPlural !== isPlural) {
+    fault(file, sentence, "is used both with a count and without");
   }
-  said.set(sentence, { file, isPlural });
+  used.set(sentence, { file, isPlural });
 }
 
 function checkForms(tag, file, sentence, forms) {
@@ -40,24 +40,24 @@ function checkForms(tag, file, sentence, forms) {
   }
   for (const [form, text] of Object.entries(forms)) {
     if (!rules.resolvedOptions().pluralCategories.includes(form)) {
-      fault(file, sentence, `has a form "${form}", which ${tag} has not`);
+      fault(file, sentence, `has a form "${form}", which ${tag} lacks`);
     }
-    // "A seat" will do where the form is for one alone: in Russian it is for 21 too.
+    // {count} is optional if "one" covers only 1. In Russian it covers 21 too.
     const isForOne = form === "one" && !COUNTS.some((count) => count > 1 && rules.select(count) === form);
-    checkPlaces(tag, file, sentence, isForOne && sentence.includes("{count}") ? `${text}{count}` : text);
+    checkPlaceholders(tag, file, sentence, isForOne && sentence.includes("{count}") ? `${text}{count}` : text);
   }
 }
 
-function checkPlaces(tag, file, sentence, text) {
-  if (text.trim() === "" || placesOf(text).join() !== placesOf(sentence).join()) {
-    fault(file, sentence, `has other places in ${tag}: ${JSON.stringify(text)}`);
+function checkPlaceholders(tag, file, sentence, text) {
+  if (text.trim() === "" || placeholdersOf(text).join() !== placeholdersOf(sentence).join()) {
+    fault(file, sentence, `has different placeholders in ${tag}: ${JSON.stringify(text)}`);
   }
 }
 
 for (const name of readdirSync("apps/web/languages")) {
   const tag = name.replace(".json", "");
   const sentences = new Map(Object.entries(JSON.parse(read(`languages/${name}`))));
-  for (const [sentence, { file, isPlural }] of said) {
+  for (const [sentence, { file, isPlural }] of used) {
     const entry = sentences.get(sentence);
     if (entry === undefined) {
       if (isPlural || tag !== SOURCE) {
@@ -66,12 +66,12 @@ for (const name of readdirSync("apps/web/languages")) {
     } else if (isPlural !== (typeof entry === "object")) {
       fault(file, sentence, `needs ${isPlural ? "forms of the plural" : "plain text"} in ${tag}`);
     } else {
-      (isPlural ? checkForms : checkPlaces)(tag, file, sentence, entry);
+      (isPlural ? checkForms : checkPlaceholders)(tag, file, sentence, entry);
     }
   }
   for (const sentence of sentences.keys()) {
-    if (!said.has(sentence)) {
-      fault(`languages/${name}`, sentence, "is said nowhere: remove it");
+    if (!used.has(sentence)) {
+      fault(`languages/${name}`, sentence, "is unused: remove it");
     }
   }
 }

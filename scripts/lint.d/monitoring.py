@@ -1,6 +1,6 @@
-"""Has promtool look at deploy/monitoring: the configuration, the rules with their tests, what the dashboard asks.
+"""Checks deploy/monitoring with promtool: configuration, alert rules and their tests, dashboard queries.
 
-monitoring.py PROMTOOL FOLDER, where FOLDER is for what it writes.
+monitoring.py PROMTOOL FOLDER, where FOLDER receives generated rules.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ MONITORING = Path("deploy/monitoring")
 
 
 def rules_of_dashboard() -> str:
-    """The dashboard's expressions as rules, for promtool reads no dashboards."""
+    """The dashboard's expressions as rules: promtool cannot read dashboards."""
     dashboard = json.loads((MONITORING / "dashboard.json").read_text())
-    asked = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
+    queries = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
     rules = [
         {"record": f"dashboard:{number}", "expr": text.replace("$__rate_interval", "5m")}
-        for number, text in enumerate(asked)
+        for number, text in enumerate(queries)
     ]
     return json.dumps({"groups": [{"name": "dashboard", "rules": rules}]})
 
@@ -28,7 +28,7 @@ def main(promtool: str, folder: str) -> int:
     dashboard = Path(folder) / "dashboard-rules.yml"
     dashboard.write_text(rules_of_dashboard())
     checks = [
-        # The files that it names are on other machines.
+        # The configuration names files on other machines.
         ["check", "config", "--syntax-only", str(MONITORING / "prometheus.yml")],
         ["check", "rules", str(MONITORING / "alerts.yml"), str(dashboard)],
         ["test", "rules", str(MONITORING / "alerts-test.yml")],

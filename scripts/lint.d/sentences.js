@@ -1,20 +1,19 @@
-/** Finds what the pages say: the sentences of their HTML, of their titles, and of each `t("…")` of their scripts. */
+/** Extracts translatable text from the pages' HTML, titles and `t("…")` calls. */
 import { parse } from "parse5";
 import ts from "typescript";
 import { names, read } from "./files.js";
 
-/** Those that language.js translates. */
+/** The attributes that language.js translates. */
 const SPOKEN_ATTRIBUTES = ["aria-label", "placeholder", "title", "alt"];
 
-/** The names in braces, in order. */
-export const placesOf = (text) => [...new Set([...text.matchAll(/\{(\w+)\}/g)].map(([, name]) => name))].sort();
+export const placeholdersOf = (text) => [...new Set([...text.matchAll(/\{(\w+)\}/g)].map(([, name]) => name))].sort();
 
 function* ofHtml(node) {
   if (node.attrs?.some(({ name, value }) => name === "translate" && value === "no")) {
     return;
   }
-  const spoken = (node.attrs ?? []).filter(({ name }) => SPOKEN_ATTRIBUTES.includes(name));
-  for (const { value } of node.nodeName === "#text" ? [node] : spoken) {
+  const translated = (node.attrs ?? []).filter(({ name }) => SPOKEN_ATTRIBUTES.includes(name));
+  for (const { value } of node.nodeName === "#text" ? [node] : translated) {
     if (/\p{L}/u.test(value.replace(/\{\{\w+\}\}/g, ""))) {
       yield { sentence: value.trim().replace(/\s+/g, " "), given: [] };
     }
@@ -24,7 +23,7 @@ function* ofHtml(node) {
   }
 }
 
-/** `sentence` is null where it is no literal; `given` where the values are not written out. */
+/** `sentence` is null unless it is a plain literal; `given` is null if its keys are dynamic. */
 function ofScript(name) {
   const found = [];
   const source = ts.createSourceFile(name, read(name), ts.ScriptTarget.Latest);
