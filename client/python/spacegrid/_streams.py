@@ -80,6 +80,8 @@ class Feed:
     def on_disconnect(self) -> None:
         if self._connection:
             del self._connection.listeners[self._topic_id]
+            # A gateway accepts a resumed watch before it has sent the missed changes.
+            self.is_stale = self._is_space
         self._connection = None
         self._changed.set()
 

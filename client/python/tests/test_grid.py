@@ -246,6 +246,15 @@ class Spaces(Relayed):
         self.assertIsNotNone(await space.take("job", wait=60))
         self.assertIsNone(await space.read("job"))
 
+    async def test_a_resumed_watch_is_not_live_before_it_has_caught_up(self) -> None:
+        async with self.create("resumed").live_copy() as copy:
+            await copy.next()
+            self.assertTrue(copy.is_live)
+            copy._feed._unsubscribe()
+            with patch.object(copy._feed, "on_message"):
+                await copy._feed.open()
+            self.assertFalse(copy.is_live)
+
     async def test_watches_resume_and_end_with_their_space(self) -> None:
         space = self.create("watched")
         await space.write("old", 1)
