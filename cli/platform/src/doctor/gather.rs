@@ -19,6 +19,7 @@ use serde_json::Value;
 
 use super::observations::{
     DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UnitListing,
+    unreachable_peers,
 };
 use super::suspended;
 use crate::application::Application;
@@ -65,6 +66,13 @@ pub(crate) async fn gather(
     if let Some(denied) = probes.iter_mut().find_map(|probe| probe.denied.take()) {
         return Err(Failure::refused(&denied.code, denied.detail).into());
     }
+    // The node that reaches the most peers has the best view.
+    probes.sort_by_key(|probe| {
+        probe
+            .node
+            .as_ref()
+            .map(|node| unreachable_peers(&node.status).len())
+    });
     let cluster = fetch_from_any(&api, &probes, "/admin/v1/status").await;
     let members: Option<Value> = fetch_from_any(&api, &probes, "/admin/v1/members").await;
     // Gateways of older builds lack these routes.
@@ -89,6 +97,7 @@ pub(crate) async fn gather(
         nodes.insert(report.node_id, observed);
     }
     let by_file = gateways_of_file(context)?;
+    let remaining = remaining_node(&nodes, &probes);
     let mut failures = Vec::new();
     for probe in probes {
         let id = match &probe.node {
@@ -96,7 +105,8 @@ pub(crate) async fn gather(
             None => by_file
                 .get(&probe.url)
                 .copied()
-                .or_else(|| node_with_gateway(&nodes, &probe.url)),
+                .or_else(|| node_with_gateway(&nodes, &probe.url))
+                .or(remaining),
         };
         let Some(id) = id else {
             if let GatewayAnswer::Refused(why) | GatewayAnswer::Silent(why) = probe.answer {
@@ -171,6 +181,26 @@ fn gateways_of_file(context: &Context) -> anyhow::Result<BTreeMap<String, u64>> 
     let file = context.data_dir.read()?;
     let nodes = file.iter().flat_map(|file| &file.nodes);
     Ok(nodes.map(|node| (node.gateway_url(), node.id)).collect())
+}
+
+/// The one node without a status, if its gateway must be the one that timed out: all other nodes and gateways have answered.
+fn remaining_node(nodes: &BTreeMap<u64, NodeObservation>, probes: &[GatewayProbe]) -> Option<u64> {
+    let has_answered = |id: u64| {
+        probes
+            .iter()
+            .flat_map(|probe| &probe.node)
+            .any(|node| node.node_id == id)
+    };
+    let others: Vec<_> = nodes.iter().filter(|(id, _)| !has_answered(**id)).collect();
+    let failed: Vec<_> = probes
+        .iter()
+        .filter(|probe| probe.node.is_none())
+        .map(|probe| &probe.answer)
+        .collect();
+    match (&others[..], &failed[..]) {
+        ([(id, node)], [GatewayAnswer::Silent(_)]) if node.status.is_none() => Some(**id),
+        _ => None,
+    }
 }
 
 fn node_with_gateway(nodes: &BTreeMap<u64, NodeObservation>, url: &str) -> Option<u64> {

@@ -97,13 +97,10 @@ fn unreachable_node(observed: &Observations, id: u64, node: &NodeObservation) ->
             })
         }
         GatewayAnswer::Unknown if node.status.is_none() => {
-            let cause = match node.gateway_url {
-                Some(_) => {
-                    "the node does not answer: its process has stopped or hangs, or the network to it is down"
-                }
-                None => "no node can reach it, and its gateway's address is not known",
-            };
-            Some(dead(observed, id, cause, evidence))
+            let cause = "the node does not answer: its process has stopped or hangs, or the network to it is down";
+            let mut finding = dead(observed, id, cause, evidence);
+            finding.action.insert_str(0, "to tell which, run `grid doctor` with every node's gateway in --url. If the process has ended, ");
+            Some(finding)
         }
         GatewayAnswer::Unknown => None,
     }

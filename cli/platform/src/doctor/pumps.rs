@@ -180,11 +180,11 @@ fn behind(active: &[ActiveWriter]) -> Option<Finding> {
         code: "pump_behind",
         severity: Severity::Warning,
         subject: format!("the pump of {} partitions", late.len()),
-        cause: "the database writes changes more slowly than the grid produces them; reports are late, and \
-                the logs grow"
+        cause: "the database writes changes more slowly than the grid produces them, or has stopped answering; \
+                reports are late, and the logs grow"
             .to_owned(),
         evidence: examples(&late),
-        action: "check the database's load (`pg_stat_activity`); give it a faster disk; \
+        action: "check the network to the database, and its load (`pg_stat_activity`); give it a faster disk; \
                  watch `grid status --watch`"
             .to_owned(),
     })

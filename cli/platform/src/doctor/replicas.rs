@@ -6,7 +6,7 @@ use grid::{Divergence, NodeStatus, ReplicaStatus};
 use grid_core::directives::Step;
 
 use super::finding::{Finding, Severity};
-use super::observations::{Observations, node_list};
+use super::observations::{GatewayAnswer, Observations, node_list};
 
 /// The grace period for the first elections after nodes have started.
 const FIRST_ELECTION_MS_MAX: u64 = 10_000;
@@ -177,17 +177,24 @@ fn without_leader(observed: &Observations, findings: &mut Vec<Finding>) {
         ]
     };
     if !lost.is_empty() {
+        let mut silent = observed.nodes.values().filter(|node| node.status.is_none());
+        let caution = match silent.all(|node| matches!(node.gateway, GatewayAnswer::Refused(_))) {
+            true => "",
+            false => {
+                "the nodes that answer may be the ones that are cut off, while the others still accept writes: \
+                      first run `grid doctor` with every node's gateway in --url. Otherwise, "
+            }
+        };
         findings.push(Finding {
             code: "no_quorum",
             severity: Severity::Critical,
             subject: format!("{} of the partitions", lost.len()),
             cause: "most of their voters do not answer, so they accept no writes".to_owned(),
             evidence: evidence(&lost),
-            action: "bring nodes back until a majority of the voters runs; an election then takes \
+            action: caution.to_owned() + "bring nodes back until a majority of the voters runs; an election then takes \
                      about a second. If they are lost for good, stop the other nodes, make a backup from their \
                      directories with `grid backup salvage BACKUP --node-dir DIR`, and restore it; `grid restore` \
-                     from the database is the alternative (docs/operating/membership.md)"
-                .to_owned(),
+                     from the database is the alternative (docs/operating/membership.md)",
         });
     }
     let has_begun = |(_, status): (u64, &NodeStatus)| status.uptime_ms > FIRST_ELECTION_MS_MAX;
@@ -359,6 +366,19 @@ mod tests {
         let finding = by_code(&observed, "stopped_replica");
         assert_eq!(finding.subject, "partition 1 on node 2");
         assert_eq!(finding.evidence, ["entry 7 is unreadable"]);
+    }
+
+    #[test]
+    fn a_minority_that_reaches_no_other_gateway_may_itself_be_cut_off() {
+        let mut observed = healthy();
+        for id in [2, 3] {
+            observed.nodes.insert(id, Default::default());
+        }
+        for replica in &mut node(&mut observed, 1).replicas {
+            replica.role = ReplicaRole::Candidate;
+        }
+        reassess(&mut observed);
+        assert!(by_code(&observed, "no_quorum").action.contains("cut off"));
     }
 
     #[test]
