@@ -15,6 +15,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use tokio::sync::OnceCell;
 use uuid::Uuid;
 
 use crate::admin_token::AdminToken;
@@ -34,6 +35,7 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a request is retried while no gateway is reachable.
 const CONNECT_RETRY_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+const READY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Path prefix of the admin API.
 const ADMIN_PATHS: &str = "/admin/";
 const JSON: &str = "application/json";
@@ -96,6 +98,8 @@ pub struct Api {
     gateways: Vec<String>,
     current: AtomicUsize,
     has_written: AtomicBool,
+    /// Set once the first gateway has been chosen.
+    chosen: OnceCell<()>,
     user: Uuid,
     admin_token: Option<AdminToken>,
     signer: Option<Signer>,
@@ -121,6 +125,7 @@ impl Api {
             http,
             gateways,
             current: AtomicUsize::new(0),
+            chosen: OnceCell::new(),
             has_written: AtomicBool::new(false),
             user,
             admin_token: None,
@@ -136,6 +141,7 @@ impl Api {
             http: self.http.clone(),
             gateways: self.gateways.clone(),
             current: AtomicUsize::new(self.current.load(Ordering::Relaxed)),
+            chosen: OnceCell::from(()),
             has_written: AtomicBool::new(false),
             user,
             admin_token: None,
@@ -457,11 +463,31 @@ impl Api {
             .map_err(|error| anyhow::anyhow!("{gateway}{path} sent an invalid response: {error}"))
     }
 
+    /// A gateway that is cut off still answers, with its own view of the grid. If none is ready, the first stays.
+    async fn skip_unready_gateways(&self) {
+        for (turn, gateway) in self.gateways.iter().enumerate() {
+            let probe = self
+                .http
+                .get(format!("{gateway}/ready"))
+                .timeout(READY_TIMEOUT);
+            let answer = read_response(probe.send().await, gateway, "/ready").await;
+            // The request itself reports other errors, such as an invalid certificate.
+            if !answer.is_err_and(|error| error.is_retryable()) {
+                return self.current.store(turn, Ordering::Relaxed);
+            }
+        }
+    }
+
     /// Tries the gateways in turn, until an attempt succeeds, is rejected, or time runs out.
     async fn at_any_gateway<'a, T, F: Future<Output = Result<T, Attempt>>>(
         &'a self,
         mut attempt: impl FnMut(&'a str) -> F,
     ) -> anyhow::Result<(&'a str, T)> {
+        if self.gateways.len() > 1 {
+            self.chosen
+                .get_or_init(|| Box::pin(self.skip_unready_gateways()))
+                .await;
+        }
         let started = Instant::now();
         let mut unreachable_deadline = started + CONNECT_RETRY_TIMEOUT;
         let mut consecutive_unreachable = 0;
@@ -520,8 +546,7 @@ impl Api {
     fn outage(&self, failure: Failure) -> anyhow::Error {
         let error = anyhow::Error::new(failure);
         match self.has_written.load(Ordering::Relaxed) {
-            true => error
-                .context("earlier requests succeeded and stay in effect, but a later one failed"),
+            true => error.context("any earlier steps stay in effect, but a request failed"),
             false => error,
         }
     }

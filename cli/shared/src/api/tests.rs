@@ -47,31 +47,11 @@ async fn an_unreachable_gateway_is_named_in_the_error() {
 
 /// Whether a command ends in doubt if its attempts get these statuses and bodies. Status 0 closes the connection without a response.
 async fn is_unknown_after(responses: [(u16, &'static str); 2]) -> bool {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-    let address = format!("http://{}", listener.local_addr().expect("bound"));
-    let api = Api::new(vec![address], Uuid::nil()).expect("a client");
-    let gateway = std::thread::spawn(move || {
-        for (status, body) in responses {
-            let (mut socket, _) = listener.accept().expect("a client");
-            let (mut request, mut byte) = (Vec::new(), [0]);
-            while !request.ends_with(b"\r\n\r\nnull") {
-                socket.read_exact(&mut byte).expect("a request");
-                request.extend(byte);
-            }
-            if status != 0 {
-                write!(
-                    socket,
-                    "HTTP/1.1 {status} Error\r\nconnection: close\r\n\r\n{body}"
-                )
-                .expect("sent");
-            }
-        }
-    });
+    let api = Api::new(vec![gateway_with(responses.to_vec())], Uuid::nil()).expect("a client");
     let error = api
         .post::<()>("/v1/write", &(), None)
         .await
         .expect_err("rejected");
-    gateway.join().expect("all responses are sent");
     let report = crate::failure::error_report(&error);
     assert_eq!(report.exit_code, 1);
     report.outcome.is_some()
@@ -110,4 +90,42 @@ fn doubt_keeps_the_exit_code_of_an_unreachable_grid() {
         (report.exit_code, report.outcome.as_deref()),
         (3, Some("unknown"))
     );
+}
+
+/// A gateway that gives these responses, one for each connection.
+fn gateway_with(responses: Vec<(u16, &'static str)>) -> String {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = format!("http://{}", listener.local_addr().expect("bound"));
+    std::thread::spawn(move || {
+        for (status, body) in responses {
+            let (mut socket, _) = listener.accept().expect("a client");
+            let (mut request, mut byte) = (Vec::new(), [0]);
+            while !request.ends_with(if request.starts_with(b"GET") {
+                b"\r\n\r\n"
+            } else {
+                b"null"
+            }) {
+                socket.read_exact(&mut byte).expect("a request");
+                request.extend(byte);
+            }
+            if status != 0 {
+                write!(
+                    socket,
+                    "HTTP/1.1 {status} Reply\r\nconnection: close\r\n\r\n{body}"
+                )
+                .expect("sent");
+            }
+        }
+    });
+    address
+}
+
+#[tokio::test]
+async fn a_command_begins_at_the_first_ready_gateway_if_there_is_one() {
+    for (second_ready, expected) in [(200, 2), (503, 1)] {
+        let first = gateway_with(vec![(503, "{}"), (200, "1")]);
+        let second = gateway_with(vec![(second_ready, "{}"), (200, "2")]);
+        let api = Api::new(vec![first, second], Uuid::nil()).expect("a client");
+        assert_eq!(api.get::<u8>("/status").await.expect("an answer"), expected);
+    }
 }

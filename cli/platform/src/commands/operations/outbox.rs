@@ -116,6 +116,14 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
             });
             let open: u64 = replicas.map(|replica| replica.post.errands_open).sum();
             context.output.result(&all, || match all.len() {
+                0 if cluster
+                    .health
+                    .partitions
+                    .iter()
+                    .any(|health| health.leader.is_none()) =>
+                {
+                    "the list of jobs is incomplete: some partitions did not answer".to_owned()
+                }
                 listed if listed >= LISTED_MAX && open > listed as u64 => {
                     format!("{}\nthe oldest {listed} of {open} open jobs", text(&all))
                 }

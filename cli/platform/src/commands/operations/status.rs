@@ -233,6 +233,9 @@ fn text(document: &Document) -> String {
     );
     // This part quotes text from other processes, so its control characters are escaped. Only the tables have colours.
     let mut rest = String::new();
+    if 2 * cluster.statuses().count() <= cluster.nodes.len() {
+        rest.push_str("this gateway reaches no majority, and may itself be cut off: also ask another node's gateway with --url\n");
+    }
     for NotStarted { node_id, reason } in &document.not_started {
         rest.push_str(&format!("node {node_id} was not started: {reason}\n"));
     }
@@ -362,6 +365,13 @@ fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
             database.dead_letters.len()
         ),
         (state, Some(error)) => format!("database: {state} ({error})\n"),
+        ("none", None)
+            if cluster
+                .statuses()
+                .any(|status| cluster::pump(status).is_some()) =>
+        {
+            "database: not checked, because its URL is not configured here\n".to_owned()
+        }
         (state, None) => format!("database: {state}\n"),
     };
     if !writers.is_empty() {

@@ -51,6 +51,8 @@ struct Digest {
     digest: Option<String>,
 }
 
+const UNREACHABLE: &str = "not all reachable";
+
 impl Digests {
     /// Whether every replica answered with the same applied index.
     fn is_at_same_index(&self) -> bool {
@@ -63,6 +65,9 @@ impl Digests {
         match (self.agree, self.is_at_same_index()) {
             (false, _) => "DIFFER",
             (true, true) => "equal",
+            (true, false) if self.replicas.iter().any(|replica| replica.digest.is_none()) => {
+                UNREACHABLE
+            }
             (true, false) => "at different indexes",
         }
     }
@@ -209,9 +214,19 @@ fn text(verdict: &Verdict) -> String {
     if let Some(sums) = &verdict.money {
         text.push_str(&sums.text);
     }
+    let is_unchecked = |difference: &String| difference.ends_with(UNREACHABLE);
     for difference in &verdict.differences {
-        text.push_str(&format!("DIFFERENCE {difference}\n"));
+        let label = if is_unchecked(difference) {
+            "NOT COMPARED"
+        } else {
+            "DIFFERENCE"
+        };
+        text.push_str(&format!("{label} {difference}\n"));
     }
-    text.push_str(if verdict.ok { "all equal" } else { "NOT equal" });
+    text.push_str(match verdict.ok {
+        true => "all equal",
+        false if verdict.differences.iter().all(is_unchecked) => "incomplete: see `grid doctor`",
+        false => "NOT equal",
+    });
     text
 }

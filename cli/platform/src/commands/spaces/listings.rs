@@ -64,6 +64,7 @@ fn figures(spaces: &[Described]) -> String {
 pub(super) async fn list(context: &Context) -> anyhow::Result<()> {
     let list: Listing = context.api()?.get("/admin/v1/spaces").await?;
     let text = match list.spaces.is_empty() {
+        true if !list.unreachable.is_empty() => "the list of spaces is incomplete".to_owned(),
         true => "there is no space: start with `grid space create NAME`".to_owned(),
         false => figures(&list.spaces),
     };

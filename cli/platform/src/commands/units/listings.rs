@@ -56,6 +56,7 @@ fn list_text(list: &UnitListing) -> String {
     }
     notes += &unreachable_note(&list.unreachable);
     match list.units.is_empty() {
+        true if !list.unreachable.is_empty() => format!("the list of units is incomplete{notes}"),
         true => format!("no unit is deployed: start with `grid unit new NAME`{notes}"),
         false => format!("{rows}{notes}"),
     }
