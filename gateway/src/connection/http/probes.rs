@@ -74,6 +74,8 @@ async fn ready(shared: SharedState, uri: Uri) -> HttpResult {
     };
     let lacks_replicas = missing_replicas.as_ref().is_some_and(|all| !all.is_empty());
     let reason = shared.unready_reason();
+    // A ready gateway may reach leaders that its own replicas do not hear.
+    let is_serving = reason.is_none();
     let reason = reason.or(lacks_replicas.then_some("the node lacks replicas; stop no other node"));
     let node = shared.node().ok();
     let failing = shared.readiness.history.lock().failing.clone();
@@ -82,7 +84,7 @@ async fn ready(shared: SharedState, uri: Uri) -> HttpResult {
         .filter(|partition| {
             failing.contains_key(partition)
                 || !shared.grid.client.is_ready_for(*partition)
-                || node.is_some_and(|node| node.has_lost_leader(*partition))
+                || node.is_some_and(|node| !is_serving && node.has_lost_leader(*partition))
         })
         .collect();
     let clock = node.and_then(|node| node.clock_jump());
