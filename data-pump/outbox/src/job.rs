@@ -21,7 +21,7 @@ impl QueueSpec {
 /// Each delivery occupies a connection, and a thread during DNS lookup. Receivers that hang are retried with backoff.
 pub const WEBHOOK_QUEUE: QueueSpec = QueueSpec::new("webhooks", 128);
 
-/// The requests of deployed units. One service gets at most half of the free places.
+/// The requests of deployed units. One service gets at most half of the free concurrency slots.
 pub(crate) const REQUEST_QUEUE: QueueSpec = QueueSpec::new("unit_requests", 256);
 
 /// The order in which the due jobs of one queue run.
@@ -59,7 +59,7 @@ pub enum Step {
     Busy,
     /// The service is unreachable. The job is retried without limit, after this delay if one is given.
     Unreachable(Option<Duration>, String),
-    /// The service rejected the job. It is left to an operator if that persists.
+    /// The service rejected the job. After too many failures it is given up, until an operator retries it.
     Refused(String),
     /// As `Refused`, with at least the delay that the service requested.
     RetryAfter(Duration, String),

@@ -1,4 +1,4 @@
-//! The seam through which an application runs its own outbox jobs.
+//! The trait through which an application runs its own outbox jobs.
 
 use std::fmt::Debug;
 use std::sync::Arc;

@@ -236,12 +236,12 @@ impl Outages {
         self.0.lock().has_stale_failure(Instant::now())
     }
 
-    /// Whether no request has failed within the last `pause`.
-    pub(crate) fn is_over(&self, pause: Duration) -> bool {
+    /// Whether no request has failed within the last `window`.
+    pub(crate) fn no_failure_within(&self, window: Duration) -> bool {
         let state = self.0.lock();
         state
             .failing()
-            .all(|failing| failing.last_at.elapsed() >= pause)
+            .all(|failing| failing.last_at.elapsed() >= window)
     }
 
     fn current(&self) -> Option<Outage> {

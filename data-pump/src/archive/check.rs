@@ -118,8 +118,8 @@ impl ArchiveReader {
                 // Unencrypted chunks from earlier builds have no authentication tag. A restore verifies the whole snapshot.
                 Some(chunk) if chunk.first() != Some(&SEALED) => None,
                 Some(chunk) => {
-                    let place = chunk_position(partition, index, number.unsigned_abs());
-                    let opened = self.keys.open(&place, &chunk);
+                    let position = chunk_position(partition, index, number.unsigned_abs());
+                    let opened = self.keys.open(&position, &chunk);
                     opened.err().map(BlockError::Seal)
                 }
             };

@@ -19,7 +19,7 @@ const LEVEL: i32 = 1;
 pub(crate) fn next_chunk(
     snapshot: &mut impl Read,
     seal: &Seal,
-    place: &[u8],
+    position: &[u8],
 ) -> io::Result<Option<Vec<u8>>> {
     let mut chunk = Vec::with_capacity(CHUNK_BYTES_MAX);
     snapshot
@@ -29,7 +29,7 @@ pub(crate) fn next_chunk(
         return Ok(None);
     }
     let chunk = zstd::bulk::compress(&chunk, LEVEL)?;
-    let sealed = seal.seal(place, &[&chunk]);
+    let sealed = seal.seal(position, &[&chunk]);
     sealed
         .map(Some)
         .ok_or_else(|| io::Error::other("the system's random number generator failed"))
@@ -37,17 +37,17 @@ pub(crate) fn next_chunk(
 
 /// Reads a snapshot's chunks as one byte stream, decrypting and decompressing one chunk at a time.
 pub(super) struct Chunks<I> {
-    place: (PartitionId, u64),
+    position: (PartitionId, u64),
     remaining: std::iter::Zip<I, std::ops::RangeFrom<u32>>,
     current: io::Cursor<Vec<u8>>,
     keys: Arc<KeyRing>,
 }
 
 impl<I: Iterator<Item = Vec<u8>>> Chunks<I> {
-    /// `place` is the snapshot's partition and log index.
-    pub(super) fn new(place: (PartitionId, u64), chunks: I, keys: Arc<KeyRing>) -> Self {
+    /// `position` is the snapshot's partition and log index.
+    pub(super) fn new(position: (PartitionId, u64), chunks: I, keys: Arc<KeyRing>) -> Self {
         Self {
-            place,
+            position,
             remaining: chunks.zip(0..),
             current: io::Cursor::default(),
             keys,
@@ -67,8 +67,8 @@ impl<I: Iterator<Item = Vec<u8>>> Read for Chunks<I> {
             };
             // Earlier builds compressed chunks without encrypting them.
             if chunk.first() == Some(&SEALED) {
-                let place = chunk_position(self.place.0, self.place.1, number);
-                chunk = self.keys.open(&place, &chunk).map_err(io::Error::other)?;
+                let position = chunk_position(self.position.0, self.position.1, number);
+                chunk = self.keys.open(&position, &chunk).map_err(io::Error::other)?;
             }
             self.current = io::Cursor::new(zstd::bulk::decompress(&chunk, CHUNK_BYTES_MAX)?);
         }
@@ -89,8 +89,8 @@ mod tests {
         let length = (256 << 20) + 1;
         let mut snapshot = io::repeat(9).take(length);
         let chunks = (0..).map_while(|number| {
-            let place = chunk_position(PartitionId(3), 40, number);
-            next_chunk(&mut snapshot, &seal, &place).expect("in memory")
+            let position = chunk_position(PartitionId(3), 40, number);
+            next_chunk(&mut snapshot, &seal, &position).expect("in memory")
         });
         let keys = Arc::new(KeyRing::new(vec![key], vec![grid_id]));
         let mut chunks = Chunks::new((PartitionId(3), 40), chunks, keys);

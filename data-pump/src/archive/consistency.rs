@@ -1,4 +1,4 @@
-//! Replays the archive to find a consistent [`Cut`], or to list the messages that a cut tears.
+//! Replays the archive to find a consistent [`Cut`], or to list its torn messages: those that only one side has recorded.
 
 use async_recursion::async_recursion;
 use bytes::Bytes;
@@ -60,13 +60,13 @@ impl Observer for MessageHistory {
 }
 
 /// Finds the last entry after which a counter was within its bound.
-struct LastWithin {
+struct LastIndexWithinBound {
     counter: Counter,
     bound: u64,
     index: u64,
 }
 
-impl Observer for LastWithin {
+impl Observer for LastIndexWithinBound {
     fn applied(&mut self, index: u64, _: Option<&Bytes>, queues: &MessageQueues) {
         if self.counter.read(queues) <= self.bound {
             self.index = index;
@@ -75,7 +75,7 @@ impl Observer for LastWithin {
 }
 
 /// Finds the messages of the tears in which one partition is ahead.
-struct Lister {
+struct TornMessageLister {
     application: &'static dyn Application,
     layout: SlotLayout,
     /// Each `after_number` advances past the messages that are done, because a batch may be in the log twice.
@@ -83,7 +83,7 @@ struct Lister {
     found: mpsc::Sender<TornMessage>,
 }
 
-impl Observer for Lister {
+impl Observer for TornMessageLister {
     fn applied(&mut self, _: u64, entry: Option<&Bytes>, queues: &MessageQueues) {
         for tear in &mut self.tears {
             let received = Counter::ReceivedFrom(tear.sender).read(queues);
@@ -167,7 +167,7 @@ impl ArchiveReader {
         while let Some(tear) = cut.shrink(&floors) {
             let (partition, _) = tear.ahead();
             let floor = floors[partition.0 as usize];
-            match self.index_before(tear, (floor, cut.index(partition))).await {
+            match self.index_before_tear(tear, (floor, cut.index(partition))).await {
                 Ok(Some(index)) if index >= floor => {
                     let earlier = self.rebuild_with_history(
                         partition,
@@ -199,16 +199,16 @@ impl ArchiveReader {
     }
 
     /// The last index before the entry that caused a tear.
-    async fn index_before(
+    async fn index_before_tear(
         &mut self,
         tear: Tear,
         range: (u64, u64),
     ) -> Result<Option<u64>, ArchiveError> {
         let (partition, counter) = tear.ahead();
-        let Some((state, upto)) = self.base_without(partition, &[tear], range).await? else {
+        let Some((state, upto)) = self.snapshot_before_tears(partition, &[tear], range).await? else {
             return Ok(None);
         };
-        let search = LastWithin {
+        let search = LastIndexWithinBound {
             counter,
             bound: tear.after_number,
             index: state.applied_index(),
@@ -219,7 +219,7 @@ impl ArchiveReader {
 
     /// The newest archived state up to `upto` that precedes all `tears`, and the last index before the next snapshot. Gives up
     /// at a torn state that is not after `floor`.
-    async fn base_without(
+    async fn snapshot_before_tears(
         &mut self,
         partition: PartitionId,
         tears: &[Tear],
@@ -259,14 +259,14 @@ impl ArchiveReader {
             if tears.is_empty() {
                 continue;
             }
-            let lister = Lister {
+            let lister = TornMessageLister {
                 application: self.application,
                 layout,
                 tears,
                 found: found.clone(),
             };
             match self
-                .list_torn_of(partition, cut.index(partition), lister)
+                .list_torn_in_partition(partition, cut.index(partition), lister)
                 .await
             {
                 Ok(has_all) => is_complete &= has_all,
@@ -281,14 +281,14 @@ impl ArchiveReader {
         Ok(is_complete)
     }
 
-    async fn list_torn_of(
+    async fn list_torn_in_partition(
         &mut self,
         partition: PartitionId,
         upto: u64,
-        lister: Lister,
+        lister: TornMessageLister,
     ) -> Result<bool, ArchiveError> {
         let base = self
-            .base_without(partition, &lister.tears, (0, upto))
+            .snapshot_before_tears(partition, &lister.tears, (0, upto))
             .await?;
         let (has_all, target) = (base.is_some(), Target::entry(upto));
         let state = match base {

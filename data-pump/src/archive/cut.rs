@@ -1,4 +1,4 @@
-//! The greatest consistent cut of the partitions' logs. Pure.
+//! The greatest consistent cut of the partitions' logs. This module does no I/O.
 //!
 //! Each partition's archive ends at its own moment. The states are consistent if, for every sender and receiver,
 //!
@@ -38,9 +38,9 @@ impl Counter {
 
     fn all(partitions: u32) -> impl Iterator<Item = Self> {
         let peers = (0..partitions).map(PartitionId);
-        let of_peers =
+        let peer_counters =
             peers.flat_map(|peer| [Self::ReceivedFrom(peer), Self::AcknowledgedBy(peer)]);
-        std::iter::once(Self::Sent).chain(of_peers)
+        std::iter::once(Self::Sent).chain(peer_counters)
     }
 
     /// The position in [`Self::all`].

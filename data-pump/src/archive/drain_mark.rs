@@ -16,18 +16,18 @@ use crate::columns::{log_index, partition_number};
 #[derive(Debug, Default)]
 pub(crate) struct DrainedPositions {
     /// Each writer's partition, term and last log index.
-    places: std::sync::Mutex<Vec<(PartitionId, i64, u64)>>,
+    positions: std::sync::Mutex<Vec<(PartitionId, i64, u64)>>,
 }
 
 impl DrainedPositions {
     pub(crate) fn add(&self, partition: PartitionId, epoch: i64, index: u64) {
-        if let Ok(mut places) = self.places.lock() {
-            places.push((partition, epoch, index));
+        if let Ok(mut positions) = self.positions.lock() {
+            positions.push((partition, epoch, index));
         }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.places.lock().map_or(true, |places| places.is_empty())
+        self.positions.lock().map_or(true, |positions| positions.is_empty())
     }
 
     /// Marks the partitions that have applied no entry since their writer drained. Call this after the node has stopped.
@@ -37,13 +37,13 @@ impl DrainedPositions {
         client: &GridClient<Platform>,
         grid_id: Uuid,
     ) -> Result<(), sqlx::Error> {
-        let places = match self.places.lock() {
-            Ok(places) => places.clone(),
+        let positions = match self.positions.lock() {
+            Ok(positions) => positions.clone(),
             Err(_) => return Ok(()),
         };
-        for place @ (partition, _, index) in places {
+        for position @ (partition, _, index) in positions {
             if client.applied_index(partition) == Some(index) {
-                mark_drained(connection, grid_id, place).await?;
+                mark_drained(connection, grid_id, position).await?;
             }
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Takes the entries that a restore leaves out from the database, within the transaction of the takeover.
+//! Removes the log entries that a restore discards from the database, in the takeover's transaction.
 //!
 //! The entries become blank, in the archive and in the new grid, and their changes move to `dead_letter_dropped`. No log index is
 //! used twice, so checkpoints, row versions, exported cursors, the audit chain and its signed roots all stay valid.

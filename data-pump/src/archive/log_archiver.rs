@@ -64,7 +64,7 @@ impl<'a> LogArchiver<'a> {
         let Some((client, seal)) = self.from else {
             return Ok(0);
         };
-        let writing = BlockWriter {
+        let writer = BlockWriter {
             seal,
             partition,
             partitions: client.layout().partitions(),
@@ -81,13 +81,13 @@ impl<'a> LogArchiver<'a> {
             let read = client.read_log(partition, first, last, BLOCK_ENTRY_BYTES);
             let entries = match read.await {
                 Ok(entries) if !entries.is_empty() => entries,
-                Ok(_) => return writing.skip(connection, first).await.map(|()| written),
+                Ok(_) => return writer.record_gap(connection, first).await.map(|()| written),
                 Err(error) => {
                     tracing::warn!(
                         %partition, %error, first, upto_index,
                         "entries are not archived; a state after them will be"
                     );
-                    writing.skip(connection, first).await?;
+                    writer.record_gap(connection, first).await?;
                     return Ok(written);
                 }
             };
@@ -96,7 +96,7 @@ impl<'a> LogArchiver<'a> {
                 .state_hash_at(partition, first - 1)
                 .map(|hash| (first - 1, hash))
                 .or(self.hash);
-            written += writing.block(connection, &entries, hash).await?;
+            written += writer.block(connection, &entries, hash).await?;
         }
         Ok(written)
     }
@@ -134,7 +134,7 @@ impl BlockWriter<'_> {
                 partition = %self.partition, first = first.index, last = last.index,
                 "entries cannot be stored as a block; a state after them will be archived"
             );
-            self.skip(connection, first.index).await?;
+            self.record_gap(connection, first.index).await?;
             return Ok(0);
         };
         let entry_bytes: usize = entries.iter().map(block::payload_bytes).sum();
@@ -184,7 +184,7 @@ impl BlockWriter<'_> {
     }
 
     /// Records a gap: the entries from `first_index` on are not archived.
-    async fn skip(
+    async fn record_gap(
         self,
         connection: &mut PgConnection,
         first_index: u64,

@@ -28,7 +28,7 @@ const PAGE_BLOCKS_MAX: i64 = 4_096;
 /// A page ends with the block that brings its size to this many bytes.
 const PAGE_BYTES: i64 = 8 << 20;
 /// The timeout for one page or chunk. A whole snapshot or log may take any time.
-const READ_WAIT: Duration = Duration::from_secs(300);
+const READ_TIMEOUT: Duration = Duration::from_secs(300);
 /// The most chunks, of 1 MiB each, that wait to be decoded. Reading pauses while this many do.
 const CHUNKS_AHEAD_MAX: usize = 4;
 
@@ -98,12 +98,12 @@ impl PartitionExtent {
     /// Whether, and how completely, the partition can be restored.
     #[must_use]
     pub fn readiness(&self) -> PartitionReadiness {
-        let reaches = self.last_index == Some(self.applied_index)
+        let reaches_checkpoint = self.last_index == Some(self.applied_index)
             && self.first_index.is_some_and(|first| {
-                let begins = |base: u64| base + 1 >= first && base <= self.applied_index;
-                first <= 1 || self.newest_base_index.is_some_and(begins)
+                let is_usable_base = |base: u64| base + 1 >= first && base <= self.applied_index;
+                first <= 1 || self.newest_base_index.is_some_and(is_usable_base)
             });
-        if !reaches && self.newest_base_index != Some(self.applied_index) {
+        if !reaches_checkpoint && self.newest_base_index != Some(self.applied_index) {
             return PartitionReadiness::Broken;
         }
         if self.is_drained {
@@ -197,7 +197,7 @@ fn read_extent(row: &PgRow) -> sqlx::Result<PartitionExtent> {
     })
 }
 
-const REACH: &str = "
+const EXTENT_QUERY: &str = "
     SELECT c.partition, c.grid_id, c.applied_index, c.paused_at IS NOT NULL AS is_paused,
            a.partitions, a.first_index, a.last_index, a.known_index, a.block_bytes,
            coalesce(a.drained_index = c.applied_index, false) AS is_drained,
@@ -287,7 +287,7 @@ impl ArchiveReader {
             .bind(log_index(index))
             .bind(number);
         let chunk: Option<Vec<u8>> =
-            within(READ_WAIT, query.fetch_optional(&mut self.connection)).await?;
+            within(READ_TIMEOUT, query.fetch_optional(&mut self.connection)).await?;
         Ok(chunk.inspect(|chunk| (self.on_read)(chunk.len() as u64)))
     }
 
@@ -321,7 +321,7 @@ impl ArchiveReader {
     #[async_recursion]
     pub async fn wait_for_pumps(&mut self) -> Result<(), ArchiveError> {
         let query = sqlx::query("SELECT FROM pump_checkpoint ORDER BY partition FOR SHARE");
-        within(READ_WAIT, query.execute(&mut self.connection)).await?;
+        within(READ_TIMEOUT, query.execute(&mut self.connection)).await?;
         Ok(())
     }
 
@@ -340,7 +340,7 @@ impl ArchiveReader {
         &mut self,
         known_partitions: Option<u32>,
     ) -> Result<ArchiveExtent, ArchiveError> {
-        let rows = sqlx::query(REACH).fetch_all(&mut self.connection).await?;
+        let rows = sqlx::query(EXTENT_QUERY).fetch_all(&mut self.connection).await?;
         let first = rows.first().ok_or(ArchiveError::NoArchive)?;
         let grid_id: Uuid = first.try_get("grid_id")?;
         let mut partitions: Option<i32> = None;
@@ -517,7 +517,7 @@ pub(super) async fn read_blocks(
     .bind(log_index(after_index))
     .bind(PAGE_BLOCKS_MAX)
     .bind(PAGE_BYTES);
-    let rows: Vec<Row> = within(READ_WAIT, query.fetch_all(connection)).await?;
+    let rows: Vec<Row> = within(READ_TIMEOUT, query.fetch_all(connection)).await?;
     let blocks =
         rows.into_iter().map(
             |(first, last, first_ms, hash_index, hash, bytes)| ArchivedBlock {

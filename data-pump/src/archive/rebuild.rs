@@ -191,8 +191,8 @@ impl<O: Observer> Replay<O> {
             entries => entries?,
         };
         for entry in entries {
-            let is_known = entry.index <= self.state.applied_index();
-            if is_known && !(self.is_new && entry.index == 0) {
+            let is_applied = entry.index <= self.state.applied_index();
+            if is_applied && !(self.is_new && entry.index == 0) {
                 continue;
             }
             match &entry.payload {

@@ -79,7 +79,7 @@ impl ArchiveKey {
         self.id
     }
 
-    fn of_part(&self, salt: &[u8]) -> LessSafeKey {
+    fn part_key(&self, salt: &[u8]) -> LessSafeKey {
         let info = [PART_CONTEXT, salt];
         let key = self.secret.expand(&info, &AES_256_GCM);
         LessSafeKey::new(UnboundKey::from(key.expect("as long as a key")))
@@ -114,9 +114,9 @@ impl Seal {
         self.key.id == id
     }
 
-    /// Encrypts the concatenation of `content`. Decryption requires the same `place`. Returns `None` if the system's random
+    /// Encrypts the concatenation of `content`. Decryption requires the same `position`. Returns `None` if the system's random
     /// number generator fails.
-    pub fn seal(&self, place: &[u8], content: &[&[u8]]) -> Option<Vec<u8>> {
+    pub fn seal(&self, position: &[u8], content: &[&[u8]]) -> Option<Vec<u8>> {
         let bytes: usize = content.iter().map(|piece| piece.len()).sum();
         let mut sealed = Vec::with_capacity(HEADER_BYTES + bytes + AES_256_GCM.tag_len());
         sealed.push(SEALED);
@@ -124,8 +124,8 @@ impl Seal {
         sealed.extend_from_slice(self.grid_id.as_bytes());
         sealed.resize(HEADER_BYTES, 0);
         SystemRandom::new().fill(&mut sealed[SALT]).ok()?;
-        let key = self.key.of_part(&sealed[SALT]);
-        let aad = Aad::from([&sealed[..], place].concat());
+        let key = self.key.part_key(&sealed[SALT]);
+        let aad = Aad::from([&sealed[..], position].concat());
         content.iter().for_each(|piece| sealed.extend(*piece));
         let plain = &mut sealed[HEADER_BYTES..];
         let tag = key.seal_in_place_separate_tag(nonce(), aad, plain).ok()?;
@@ -135,10 +135,10 @@ impl Seal {
 
     /// Decrypts a part with the current key or a previous one. Accepts any grid ID, because a restored grid reads the parts that
     /// its predecessor wrote.
-    pub fn open(&self, place: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
+    pub fn open(&self, position: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
         let grid = sealed.get(GRID).and_then(|id| Uuid::from_slice(id).ok());
         let keys = self.earlier.iter().chain([&self.key]).cloned().collect();
-        KeyRing::new(keys, grid.into_iter().collect()).open(place, sealed)
+        KeyRing::new(keys, grid.into_iter().collect()).open(position, sealed)
     }
 }
 
@@ -184,15 +184,15 @@ impl KeyRing {
     }
 
     /// Decrypts a part, and checks that one of the database's grids wrote it.
-    pub(super) fn open(&self, place: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
+    pub(super) fn open(&self, position: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
         let (header, content) = sealed
             .split_at_checked(HEADER_BYTES)
             .ok_or(SealError::Damaged)?;
         let id = KeyId::from_slice(&header[KEY_ID]).ok_or(SealError::Damaged)?;
         let key = self.keys.iter().find(|key| key.id == id);
-        let key = key.ok_or(SealError::OtherKey(id))?.of_part(&header[SALT]);
+        let key = key.ok_or(SealError::OtherKey(id))?.part_key(&header[SALT]);
         let mut content = content.to_vec();
-        let aad = Aad::from([header, place].concat());
+        let aad = Aad::from([header, position].concat());
         let opened = key.open_in_place(nonce(), aad, &mut content);
         let bytes = opened.map_err(|_| SealError::Damaged)?.len();
         content.truncate(bytes);
@@ -211,14 +211,14 @@ mod tests {
 
     #[test]
     fn a_later_grid_decrypts_parts_with_an_earlier_key() {
-        let of_grid = |number: u8| {
+        let seal_for_grid = |number: u8| {
             let key = ArchiveKey::of(&[number; 32]);
             Seal::new(key, Uuid::from_u128(number.into()))
         };
-        let (old, new) = (of_grid(1), of_grid(2));
+        let (old, new) = (seal_for_grid(1), seal_for_grid(2));
         let sealed = old.seal(b"here", &[b"a bid"]).expect("random bytes");
-        let closed = Err(SealError::OtherKey(old.key.id));
-        assert_eq!(new.open(b"here", &sealed), closed);
+        let missing_key = Err(SealError::OtherKey(old.key.id));
+        assert_eq!(new.open(b"here", &sealed), missing_key);
         let new = new.after(vec![old.key]);
         assert_eq!(new.open(b"here", &sealed), Ok(b"a bid".to_vec()));
     }

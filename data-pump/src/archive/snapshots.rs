@@ -62,8 +62,8 @@ impl Extent {
         // While entries are being skipped, a snapshot is useless: no archived entries would follow it.
         let first = index_of(self.first_index?);
         let base = self.base_index.map(index_of);
-        let is_reached = first <= 1 || base.is_some_and(|base| base + 1 >= first);
-        if !is_reached {
+        let is_restorable = first <= 1 || base.is_some_and(|base| base + 1 >= first);
+        if !is_restorable {
             return Some(first - 1);
         }
         let since = |total: i64, base: Option<i64>| index_of(total - base.unwrap_or(0));
@@ -75,7 +75,7 @@ impl Extent {
             >= policy.entry_bytes_max.max(base_bytes)
             || since(self.blocks, self.base_blocks) >= policy.blocks_max.saturating_mul(factor);
         let since_ms = self.since_ms.and_then(|ms| u64::try_from(ms).ok());
-        // The counters are those of the upload, and the uploaded file may be a day older. An erasure in between must expire too.
+        // Compare indexes: the counters date from the upload, but the snapshot may be a day older and hold data erased since.
         let is_old = self.last_index > self.base_index
             && since_ms.is_some_and(|ms| Timestamp::from_millis(ms) < policy.older_than);
         (is_long || is_old).then(|| base.unwrap_or(0) + 1)
@@ -142,11 +142,11 @@ pub(crate) async fn clear_unfinished(
 
 /// Encodes a chunk's position, which encryption authenticates as associated data.
 pub(crate) fn chunk_position(partition: PartitionId, index: u64, number: u32) -> [u8; 16] {
-    let mut place = [0; 16];
-    place[..4].copy_from_slice(&partition.0.to_le_bytes());
-    place[4..12].copy_from_slice(&index.to_le_bytes());
-    place[12..].copy_from_slice(&number.to_le_bytes());
-    place
+    let mut position = [0; 16];
+    position[..4].copy_from_slice(&partition.0.to_le_bytes());
+    position[4..12].copy_from_slice(&index.to_le_bytes());
+    position[12..].copy_from_slice(&number.to_le_bytes());
+    position
 }
 
 /// Writes one chunk of the snapshot at `index`.

@@ -76,13 +76,13 @@ impl ArchiveReader {
         let mut transaction = self.connection.begin().await?;
         if take_over == TakeOver::Continue {
             // An older schema has no `audit_grid` column. The migration that adds it fills it from the record inserted below.
-            let keeps_chain: bool = sqlx::query_scalar(
+            let has_audit_grid_column: bool = sqlx::query_scalar(
                 "SELECT EXISTS (SELECT FROM pg_attribute
                                 WHERE attrelid = to_regclass('pump_checkpoint') AND attname = 'audit_grid')",
             )
             .fetch_one(&mut *transaction)
             .await?;
-            if keeps_chain {
+            if has_audit_grid_column {
                 sqlx::query(
                     "UPDATE pump_checkpoint SET audit_grid = coalesce(audit_grid, grid_id)",
                 )
@@ -119,7 +119,7 @@ impl ArchiveReader {
             for (partition, index) in &record.indexes {
                 let left_out = record.left_out.iter().find(|it| it.partition == *partition);
                 let kept_index = left_out.map_or(*index, |it| it.kept_index);
-                forget_snapshots_after(&mut transaction, *partition, kept_index).await?;
+                delete_snapshots_after(&mut transaction, *partition, kept_index).await?;
                 if let Some(left_out) = left_out {
                     let restore = (record.by.as_str(), record.to_grid);
                     left_out
@@ -155,7 +155,7 @@ impl ArchiveReader {
 }
 
 /// A snapshot may be ahead of the checkpoint. It then has entries that the new grid lacks, and no later restore may start from it.
-async fn forget_snapshots_after(
+async fn delete_snapshots_after(
     connection: &mut PgConnection,
     partition: PartitionId,
     index: u64,

@@ -92,10 +92,10 @@ struct Archive {
 impl Archive {
     /// Creates an archive of the log up to index `last`, with ten entries per block.
     async fn with_log(last: u64) -> Option<Self> {
-        Self::with_log_under(last, Some(Seal::new(key(7), GRID))).await
+        Self::with_log_and_seal(last, Some(Seal::new(key(7), GRID))).await
     }
 
-    async fn with_log_under(last: u64, seal: Option<Seal>) -> Option<Self> {
+    async fn with_log_and_seal(last: u64, seal: Option<Seal>) -> Option<Self> {
         let database = TestDatabase::start_for_several().await?;
         let mut connection = database.migrated().await;
         let log = log(last);
@@ -119,14 +119,14 @@ impl Archive {
         let seal = seal.unwrap_or_else(|| Seal::new(key(1), GRID));
         for block in entries.chunks(10) {
             let last = block.last().expect("some").index;
-            let writing = BlockWriter {
+            let writer = BlockWriter {
                 seal: &seal,
                 partition: PARTITION,
                 partitions: 1,
                 known_index: last + 4,
             };
             let hash = Some((last, self.hashes[last as usize]));
-            writing
+            writer
                 .block(&mut self.connection, block, hash)
                 .await
                 .expect("written");
@@ -172,7 +172,7 @@ impl Archive {
     }
 
     /// Archives a snapshot of the state after entry `index`, in the format of a node's snapshot file.
-    async fn base(&mut self, index: u64) {
+    async fn write_snapshot(&mut self, index: u64) {
         let (_, state) = states(&self.log[..=index as usize]);
         let folder = tempfile::tempdir().expect("a folder");
         let planting = grid::backup::Planting {
@@ -188,8 +188,8 @@ impl Archive {
         for part in bytes.chunks(100) {
             let mut chunk = zstd::bulk::compress(part, 1).expect("compressed");
             if let Some(seal) = &self.seal {
-                let place = chunk_position(PARTITION, index, chunks);
-                chunk = seal.seal(&place, &[&chunk]).expect("sealed");
+                let position = chunk_position(PARTITION, index, chunks);
+                chunk = seal.seal(&position, &[&chunk]).expect("sealed");
             }
             snapshots::write_chunk(connection, PARTITION, index, chunks, &chunk)
                 .await
@@ -253,12 +253,12 @@ async fn a_rebuild_reaches_every_log_position() {
         assert_eq!(rebuilt.state.applied_index(), 49);
         assert_eq!(rebuilt.state.clock(), at(48));
         if round == 0 {
-            archive.base(33).await;
+            archive.write_snapshot(33).await;
             archive.change("DELETE FROM log_snapshots").await;
             snapshots::clear_unfinished(&mut archive.connection, PARTITION)
                 .await
                 .expect("cleared");
-            archive.base(33).await;
+            archive.write_snapshot(33).await;
         }
     }
 }
@@ -302,7 +302,7 @@ async fn a_gap_is_reported_and_a_later_snapshot_bridges_it() {
         "{gap}"
     );
     archive.rebuild(upto(29)).await.expect("before it");
-    archive.base(52).await;
+    archive.write_snapshot(52).await;
     let after = archive.rebuild(upto(95)).await.expect("after it");
     assert_eq!(after.state.hash(), archive.hashes[95]);
     let end = archive.rebuild(upto(99)).await.expect_err("the end");
@@ -396,7 +396,7 @@ async fn altered_or_moved_parts_are_reported() {
         matches!(differs, ArchiveError::Differs { index: 49, .. }),
         "{differs}"
     );
-    archive.base(52).await;
+    archive.write_snapshot(52).await;
     archive.rebuild(upto(60)).await.expect("from after it");
     archive
         .change(
@@ -433,7 +433,7 @@ async fn a_gap_makes_a_snapshot_due_and_expired_data_is_pruned() {
         broken.by_partition[0].readiness(),
         PartitionReadiness::Broken
     );
-    archive.base(60).await;
+    archive.write_snapshot(60).await;
     let due = snapshots::due(&mut archive.connection, PARTITION, policy).await;
     assert_eq!(due.expect("asked"), None);
     archive.write(80, 95).await;
@@ -449,8 +449,8 @@ async fn a_gap_makes_a_snapshot_due_and_expired_data_is_pruned() {
             .expect("pruned")
     };
     assert_eq!(prune(&mut archive, at(59)).await, 0);
-    archive.base(70).await;
-    archive.base(75).await;
+    archive.write_snapshot(70).await;
+    archive.write_snapshot(75).await;
     assert!(prune(&mut archive, at(72)).await > 0);
     assert_eq!(prune(&mut archive, at(72)).await, 0, "all of it");
     let oldest = number(

@@ -84,11 +84,11 @@ impl Block {
             leaves.extend_from_slice(&change.leaf());
         }
         let ((first_index, _), (last_index, _)) = (*entries.first()?, *entries.last()?);
-        let mut coded = Vec::with_capacity(3 * entries.len());
+        let mut encoded = Vec::with_capacity(3 * entries.len());
         let mut before = first_index;
         for (index, rows) in entries {
-            put_varint(&mut coded, index.abs_diff(before));
-            put_varint(&mut coded, rows);
+            put_varint(&mut encoded, index.abs_diff(before));
+            put_varint(&mut encoded, rows);
             before = index;
         }
         Some(Self {
@@ -97,7 +97,7 @@ impl Block {
             first_leaf: head.leaves,
             first_index,
             last_index,
-            entries: coded,
+            entries: encoded,
             leaves,
         })
     }
@@ -153,24 +153,24 @@ impl Block {
         if self.is_gap() {
             return (self.first_index <= self.last_index).then(Vec::new);
         }
-        let mut places = Vec::with_capacity(rows);
-        let mut coded = self.entries.as_slice();
+        let mut positions = Vec::with_capacity(rows);
+        let mut encoded = self.entries.as_slice();
         let mut index = self.first_index;
-        while !coded.is_empty() {
-            let step = take_varint(&mut coded)?;
-            let changes = take_varint(&mut coded)?;
+        while !encoded.is_empty() {
+            let step = take_varint(&mut encoded)?;
+            let changes = take_varint(&mut encoded)?;
             if changes == 0
-                || changes > (rows - places.len()) as u64
-                || (step == 0) != places.is_empty()
+                || changes > (rows - positions.len()) as u64
+                || (step == 0) != positions.is_empty()
             {
                 return None;
             }
             index = index.checked_add_unsigned(step)?;
             for seq in 0..changes {
-                places.push((index, i32::try_from(seq).ok()?));
+                positions.push((index, i32::try_from(seq).ok()?));
             }
         }
-        (index == self.last_index && places.len() == rows).then_some(places)
+        (index == self.last_index && positions.len() == rows).then_some(positions)
     }
 }
 
@@ -199,16 +199,16 @@ mod tests {
             first in 0_i64..1 << 40,
         ) {
             let mut index = first;
-            let mut places = Vec::new();
+            let mut positions = Vec::new();
             for (step, rows) in steps {
                 index += step;
-                places.extend((0..rows).map(|seq| (index, seq)));
+                positions.extend((0..rows).map(|seq| (index, seq)));
             }
             let head = Head::genesis(Uuid::nil(), 3, 0);
-            let changes = places.iter().map(|(index, seq)| change_at(*index, *seq));
+            let changes = positions.iter().map(|(index, seq)| change_at(*index, *seq));
             let block = Block::of(&head, 3, changes).expect("not empty");
-            prop_assert_eq!(block.rows() as usize, places.len());
-            prop_assert_eq!(block.positions(), Some(places));
+            prop_assert_eq!(block.rows() as usize, positions.len());
+            prop_assert_eq!(block.positions(), Some(positions));
         }
 
         #[test]
@@ -217,8 +217,8 @@ mod tests {
                 partition: 1, number: 1, first_leaf: 0, first_index: 5, last_index: 9,
                 entries, leaves: vec![0; rows * HASH_BYTES],
             };
-            if let Some(places) = block.positions() {
-                prop_assert_eq!(places.len(), rows);
+            if let Some(positions) = block.positions() {
+                prop_assert_eq!(positions.len(), rows);
             }
         }
     }

@@ -23,11 +23,11 @@ pub fn canonical_json(json: &str) -> Option<String> {
     };
     let mut out = String::with_capacity(json.len());
     scanner.value(&mut out, 0)?;
-    scanner.skip_blanks();
+    scanner.skip_whitespace();
     (scanner.next == json.len()).then_some(out)
 }
 
-/// Lays out a JSON text without blanks, such as a canonical one, on indented lines. Numbers keep all their digits.
+/// Lays out a JSON text without whitespace, such as a canonical one, on indented lines. Numbers keep all their digits.
 #[must_use]
 pub fn indented_json(json: &str) -> String {
     let mut out = String::with_capacity(2 * json.len());
@@ -67,7 +67,7 @@ struct Field<'a> {
 }
 
 impl<'a> Scanner<'a> {
-    fn skip_blanks(&mut self) {
+    fn skip_whitespace(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.next += 1;
         }
@@ -78,7 +78,7 @@ impl<'a> Scanner<'a> {
     }
 
     fn take(&mut self, byte: u8) -> Option<()> {
-        self.skip_blanks();
+        self.skip_whitespace();
         (self.peek()? == byte).then(|| self.next += 1)
     }
 
@@ -86,7 +86,7 @@ impl<'a> Scanner<'a> {
         if depth > DEPTH_MAX {
             return None;
         }
-        self.skip_blanks();
+        self.skip_whitespace();
         match self.peek()? {
             b'{' => self.object(out, depth),
             b'[' => self.array(out, depth),
@@ -150,7 +150,7 @@ impl<'a> Scanner<'a> {
     fn array(&mut self, out: &mut String, depth: usize) -> Option<()> {
         self.take(b'[')?;
         out.push('[');
-        self.skip_blanks();
+        self.skip_whitespace();
         if self.peek()? != b']' {
             loop {
                 self.value(out, depth + 1)?;
@@ -170,10 +170,10 @@ impl<'a> Scanner<'a> {
         out.push('{');
         let first = out.len();
         let mut fields: Vec<Field<'a>> = Vec::new();
-        self.skip_blanks();
+        self.skip_whitespace();
         if self.peek()? != b'}' {
             loop {
-                self.skip_blanks();
+                self.skip_whitespace();
                 let start = out.len();
                 if self.peek()? != b'"' {
                     return None;
@@ -197,8 +197,8 @@ impl<'a> Scanner<'a> {
                 return None;
             }
             let unsorted = out.split_off(first);
-            for (place, field) in fields.iter().enumerate() {
-                if place > 0 {
+            for (index, field) in fields.iter().enumerate() {
+                if index > 0 {
                     out.push(',');
                 }
                 out.push_str(&unsorted[field.start - first..field.end - first]);

@@ -75,22 +75,22 @@ pub(crate) fn root_of_path(leaf: Hash, index: u64, leaves: u64, path: &[Hash]) -
     if index >= leaves {
         return None;
     }
-    let (mut place, mut last) = (index, leaves - 1);
+    let (mut node_index, mut last) = (index, leaves - 1);
     let mut hash = leaf;
     for other in path {
         if last == 0 {
             return None;
         }
-        if place % 2 == 1 || place == last {
+        if node_index % 2 == 1 || node_index == last {
             hash = node(other, &hash);
-            while place != 0 && place.is_multiple_of(2) {
-                place /= 2;
+            while node_index != 0 && node_index.is_multiple_of(2) {
+                node_index /= 2;
                 last /= 2;
             }
         } else {
             hash = node(&hash, other);
         }
-        place /= 2;
+        node_index /= 2;
         last /= 2;
     }
     (last == 0).then_some(hash)
@@ -104,13 +104,13 @@ mod tests {
     use super::*;
 
     /// Computes the root by the recursive definition in RFC 6962.
-    fn defined(leaves: &[Hash]) -> Hash {
+    fn reference_root(leaves: &[Hash]) -> Hash {
         match leaves {
             [] => sha256(&[]),
             [leaf] => *leaf,
             _ => {
                 let (left, right) = leaves.split_at(leaves.len().next_power_of_two() / 2);
-                node(&defined(left), &defined(right))
+                node(&reference_root(left), &reference_root(right))
             }
         }
     }
@@ -128,10 +128,10 @@ mod tests {
         let leaves: Vec<Hash> = inputs.map(|input| sha256(&[&[0], input])).to_vec();
         let root = from_hex("aeb6bcfe274b70a14fb067a5e5578264db0fa9b51af5e0ba159158f329e06e77");
         assert_eq!(
-            Some(defined(&leaves)),
+            Some(reference_root(&leaves)),
             root,
             "{}",
-            hex::encode(defined(&leaves))
+            hex::encode(reference_root(&leaves))
         );
     }
 
@@ -139,7 +139,7 @@ mod tests {
         #[test]
         fn every_leaf_has_a_path_and_only_its_own(count in 1_usize..70, other in any::<prop::sample::Index>()) {
             let leaves = leaves(count);
-            let root = defined(&leaves);
+            let root = reference_root(&leaves);
             let mut frontier = Frontier::default();
             for leaf in &leaves {
                 frontier.push(*leaf);

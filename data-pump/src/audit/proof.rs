@@ -214,10 +214,10 @@ impl Proof {
             payload: &fact.payload,
         }
         .leaf();
-        let place = u64::try_from(self.leaf_index).ok();
-        let found = place
+        let leaf_index = u64::try_from(self.leaf_index).ok();
+        let found = leaf_index
             .zip(u64::try_from(statement.leaves).ok())
-            .and_then(|(place, leaves)| root_of_path(leaf, place, leaves, &path));
+            .and_then(|(leaf_index, leaves)| root_of_path(leaf, leaf_index, leaves, &path));
         if found != Some(statement.root) || fact.partition != statement.partition {
             return Err(ProofError::Wrong("the fact is not under the root"));
         }

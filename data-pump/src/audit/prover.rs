@@ -58,10 +58,10 @@ impl Prover {
     #[async_recursion]
     pub async fn prove(&mut self, subject: Subject) -> Result<Proof, ProofError> {
         let connection = &mut self.connection;
-        let place = find(connection, subject)
+        let position = find(connection, subject)
             .await?
             .ok_or(ProofError::Unknown)?;
-        let change = read_change(connection, place)
+        let change = read_change(connection, position)
             .await?
             .ok_or(ProofError::Unknown)?;
         let number: Option<i64> = sqlx::query_scalar(
@@ -73,22 +73,22 @@ impl Prover {
         .bind(change.log_index)
         .fetch_optional(&mut *connection)
         .await?;
-        let number = number.ok_or(ProofError::NoBlock(place))?;
+        let number = number.ok_or(ProofError::NoBlock(position))?;
         let cached = self.latest.take().filter(|cached| {
             cached.root.statement.partition == change.partition
                 && cached.blocks.contains_key(&number)
         });
         let RootTree { root, blocks, tree } = self.latest.insert(match cached {
             Some(cached) => cached,
-            None => RootTree::read(connection, place, number).await?,
+            None => RootTree::read(connection, position, number).await?,
         });
         let index = blocks
             .get(&number)
             .and_then(|(block, first)| index_in_block(block, &change).map(|within| first + within))
-            .ok_or(ProofError::Broken(place, "its block does not list it"))?;
+            .ok_or(ProofError::Broken(position, "its block does not list it"))?;
         let path = tree
             .path(index)
-            .ok_or(ProofError::Broken(place, "its block is damaged"))?;
+            .ok_or(ProofError::Broken(position, "its block is damaged"))?;
         let proof = Proof {
             format: FORMAT.to_owned(),
             fact: change,
@@ -99,7 +99,7 @@ impl Prover {
         match proof.check(&[root.public_key]) {
             Ok(_) => Ok(proof),
             Err(_) => Err(ProofError::Broken(
-                place,
+                position,
                 "the row is not as it was written",
             )),
         }
@@ -107,23 +107,23 @@ impl Prover {
 }
 
 impl RootTree {
-    /// Reads the root that covers the block `number`, which has the change at `place`.
+    /// Reads the root that covers the block `number`, which has the change at `position`.
     async fn read(
         connection: &mut PgConnection,
-        place: ChangePosition,
+        position: ChangePosition,
         number: i64,
     ) -> Result<Self, ProofError> {
-        let partition = partition_number(place.partition);
+        let partition = partition_number(position.partition);
         let (_, _, root) = root_of_block(connection, partition, number)
             .await?
-            .ok_or(ProofError::NotSigned(place))?;
-        let root = root.ok_or(ProofError::Broken(place, "its root is damaged"))?;
+            .ok_or(ProofError::NotSigned(position))?;
+        let root = root.ok_or(ProofError::Broken(position, "its root is damaged"))?;
         let (mut leaves, mut blocks) = (Vec::new(), BTreeMap::new());
         let (mut next, last) = (root.statement.first_block, root.statement.last_block);
         while next <= last {
             let page = blocks_after(connection, partition, next - 1).await?;
             if page.first().is_none_or(|first| first.block.number != next) {
-                return Err(ProofError::Broken(place, "blocks are missing"));
+                return Err(ProofError::Broken(position, "blocks are missing"));
             }
             let page = page.into_iter().map(|stored| stored.block);
             for block in page.take_while(|block| block.number <= last) {
@@ -140,10 +140,10 @@ impl RootTree {
 
 /// The change's index among the block's leaves.
 fn index_in_block(block: &Block, change: &ProofChange) -> Option<usize> {
-    let places = block.positions()?;
-    places
+    let positions = block.positions()?;
+    positions
         .iter()
-        .position(|place| *place == (change.log_index, change.seq))
+        .position(|position| *position == (change.log_index, change.seq))
 }
 
 async fn find(
@@ -151,7 +151,7 @@ async fn find(
     subject: Subject,
 ) -> Result<Option<ChangePosition>, sqlx::Error> {
     let query = match subject {
-        Subject::Change(place) => return Ok(Some(place)),
+        Subject::Change(position) => return Ok(Some(position)),
         Subject::Row { query, id } => sqlx::query_as(query).bind(id),
     };
     let found: Option<(i32, i64, i32)> = query.fetch_optional(connection).await?;
@@ -162,14 +162,14 @@ async fn find(
     }))
 }
 
-/// Reads the change at `place` from `changes` or the dead-letter tables. A change that a restore has undone gets no proof.
+/// Reads the change at `position` from `changes` or the dead-letter tables. A change that a restore has undone gets no proof.
 async fn read_change(
     connection: &mut PgConnection,
-    place: ChangePosition,
+    position: ChangePosition,
 ) -> Result<Option<ProofChange>, sqlx::Error> {
-    let partition = partition_number(place.partition);
-    let log_index = i64::try_from(place.log_index).unwrap_or(i64::MAX);
-    let seq = i32::try_from(place.seq).unwrap_or(i32::MAX);
+    let partition = partition_number(position.partition);
+    let log_index = i64::try_from(position.log_index).unwrap_or(i64::MAX);
+    let seq = i32::try_from(position.seq).unwrap_or(i32::MAX);
     let row: Option<(Micros, String, Uuid, String)> = sqlx::query_as(
         "SELECT at, kind, entity, payload::text AS payload FROM changes
          WHERE partition = $1 AND log_index = $2 AND seq = $3

@@ -24,12 +24,12 @@ const PAGE_ROWS_MAX: i64 = 4_096;
 const PAGE_ENTRIES_MAX: u64 = 20_000;
 const PAGE_BYTES_MAX: usize = 4 << 20;
 /// The timeout for one page, with its connection.
-const PAGE_WAIT: Duration = Duration::from_secs(60);
+const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A page's queries share one snapshot, because a retried dead letter moves between the tables.
 const SESSION: &str = "SET jit = off; BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
 
-/// The pump's checkpoint, and the index up to which changes may be missing: dropped for their age, or skipped by a refill.
+/// The pump's checkpoint, and the index up to which changes may be missing: dropped for their age, or skipped by a table refill.
 const EXTENT: &str = "SELECT c.applied_index, greatest(c.filled_index, cut.last_index)
      FROM pump_checkpoint c LEFT JOIN audit_cut cut USING (partition)
      WHERE c.partition = $1 AND c.grid_id = $2";
@@ -65,18 +65,18 @@ pub(super) struct Page {
 
 /// The pump's database, if the node has one.
 pub(super) struct Backlog {
-    is_expected: bool,
+    expects_database: bool,
     url: OnceLock<String>,
     /// Held while a connection is open.
-    turn: Mutex<()>,
+    connection_lock: Mutex<()>,
 }
 
 impl Backlog {
-    pub(super) fn new(is_expected: bool) -> Self {
+    pub(super) fn new(expects_database: bool) -> Self {
         Self {
-            is_expected,
+            expects_database,
             url: OnceLock::new(),
-            turn: Mutex::new(()),
+            connection_lock: Mutex::new(()),
         }
     }
 
@@ -92,16 +92,16 @@ impl Backlog {
         Ok(connection)
     }
 
-    /// Runs `reading` in this node's turn and within the timeout. Returns `None` if the node runs without a database.
-    async fn in_turn<T>(
+    /// Runs `reading` under the connection lock and within the timeout. Returns `None` if the node runs without a database.
+    async fn run_exclusively<T>(
         &self,
         reading: impl Future<Output = Result<Option<T>, ExportError>>,
     ) -> Result<Option<T>, ExportError> {
-        if !self.is_expected {
+        if !self.expects_database {
             return Ok(None);
         }
-        let _turn = self.turn.lock().await;
-        let read = tokio::time::timeout(PAGE_WAIT, reading).await;
+        let _guard = self.connection_lock.lock().await;
+        let read = tokio::time::timeout(PAGE_TIMEOUT, reading).await;
         read.map_err(|_| ExportError::Database("the query has timed out".to_owned()))?
     }
 
@@ -124,7 +124,7 @@ impl Backlog {
             connection.close().await?;
             Ok(index.map(index_of))
         };
-        self.in_turn(Box::pin(reading)).await
+        self.run_exclusively(Box::pin(reading)).await
     }
 
     /// The page that follows `checkpoint`. `None` if the database has no later changes.
@@ -140,7 +140,7 @@ impl Backlog {
             connection.close().await?;
             Ok(page)
         };
-        self.in_turn(Box::pin(reading)).await
+        self.run_exclusively(Box::pin(reading)).await
     }
 }
 

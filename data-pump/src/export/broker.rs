@@ -13,7 +13,7 @@ use async_recursion::async_recursion;
 use grid_config::{ExportSettings, PARTITIONS_MAX};
 use tokio::sync::Mutex;
 
-use super::connect::{BROKER_WAIT, connect};
+use super::connect::{BROKER_TIMEOUT, connect};
 use super::error::ExportError;
 use super::stream::{self, Stream};
 
@@ -51,13 +51,13 @@ impl Connection {
         // The batches of 2.12.0 allow no message IDs.
         let has_batches = client.is_server_compatible(2, 12, 1);
         let jetstream = ContextBuilder::new()
-            .timeout(BROKER_WAIT)
+            .timeout(BROKER_TIMEOUT)
             .max_ack_inflight(BURST_MAX * PARTITIONS_MAX as usize)
             .build(client);
         let name = format!("{}_CHECKPOINTS", settings.stream);
         // The checkpoints outlive a deleted stream, and were created with its replicas.
-        let survivor = stream::find(&jetstream, &name).await?;
-        let inherited = last_replicas.max(survivor.map_or(1, |info| info.config.num_replicas));
+        let checkpoint_stream = stream::find(&jetstream, &name).await?;
+        let inherited = last_replicas.max(checkpoint_stream.map_or(1, |info| info.config.num_replicas));
         let events = Config {
             name: settings.stream.clone(),
             subjects: vec![format!("{}.>", settings.subject_prefix)],
@@ -97,7 +97,7 @@ impl Connection {
     }
 }
 
-enum Link {
+enum ConnectionState {
     Closed,
     Open(Arc<Connection>),
     Failed(Instant, ExportError),
@@ -106,7 +106,7 @@ enum Link {
 /// Shares one connection among a node's partitions.
 pub(super) struct Broker {
     settings: ExportSettings,
-    link: Mutex<Link>,
+    state: Mutex<ConnectionState>,
     /// The replicas of the stream of events when it was last opened.
     last_replicas: AtomicUsize,
 }
@@ -115,41 +115,41 @@ impl Broker {
     pub(super) fn new(settings: ExportSettings) -> Self {
         Self {
             settings,
-            link: Mutex::new(Link::Closed),
+            state: Mutex::new(ConnectionState::Closed),
             last_replicas: AtomicUsize::new(1),
         }
     }
 
     /// The open connection, or a new one.
     pub(super) async fn connect(&self) -> Result<Arc<Connection>, ExportError> {
-        let mut link = self.link.lock().await;
-        match &*link {
-            Link::Open(connection) => return Ok(Arc::clone(connection)),
-            Link::Failed(at, error) if at.elapsed() < FAILURE_SHARED_FOR => {
+        let mut state = self.state.lock().await;
+        match &*state {
+            ConnectionState::Open(connection) => return Ok(Arc::clone(connection)),
+            ConnectionState::Failed(at, error) if at.elapsed() < FAILURE_SHARED_FOR => {
                 return Err(error.clone());
             }
-            Link::Closed | Link::Failed(..) => {}
+            ConnectionState::Closed | ConnectionState::Failed(..) => {}
         }
         let last_replicas = self.last_replicas.load(Ordering::Relaxed);
         let opened = Connection::open(&self.settings, last_replicas)
             .await
             .map(Arc::new);
-        *link = match &opened {
+        *state = match &opened {
             Ok(connection) => {
                 let replicas = connection.events.config.num_replicas;
                 self.last_replicas.store(replicas, Ordering::Relaxed);
-                Link::Open(Arc::clone(connection))
+                ConnectionState::Open(Arc::clone(connection))
             }
-            Err(error) => Link::Failed(Instant::now(), error.clone()),
+            Err(error) => ConnectionState::Failed(Instant::now(), error.clone()),
         };
         opened
     }
 
     /// Stops sharing a connection that has failed.
     pub(super) async fn discard(&self, failed: &Arc<Connection>) {
-        let mut link = self.link.lock().await;
-        if matches!(&*link, Link::Open(connection) if Arc::ptr_eq(connection, failed)) {
-            *link = Link::Closed;
+        let mut state = self.state.lock().await;
+        if matches!(&*state, ConnectionState::Open(connection) if Arc::ptr_eq(connection, failed)) {
+            *state = ConnectionState::Closed;
         }
     }
 }

@@ -20,7 +20,7 @@ use super::stream::Stream;
 use crate::pump::wall_clock_ms;
 
 /// The ID of a message in the stream of events.
-pub(super) fn id_of(message: &StreamMessage) -> Result<EventId, ExportError> {
+pub(super) fn event_id(message: &StreamMessage) -> Result<EventId, ExportError> {
     let header = message.headers.get(NATS_MESSAGE_ID);
     let id = header.and_then(|header| EventId::parse(header.as_str()));
     id.ok_or_else(|| ExportError::ForeignMessage(message.subject.to_string()))
@@ -99,7 +99,7 @@ impl Checkpoint {
                 && self.last_event.is_none_or(|last| last == id.cursor)
         };
         let found = events.message(sequence).await?;
-        Ok(found.is_some_and(|message| !id_of(&message).is_ok_and(is_own)))
+        Ok(found.is_some_and(|message| !event_id(&message).is_ok_and(is_own)))
     }
 
     /// Starts over, for a stream that keeps events for `max_age_ms`, or for ever if that is 0.
@@ -164,7 +164,7 @@ impl CheckpointStore {
         let events = format!("{prefix}.{}.>", partition.0);
         let last = connection.events.last_message(&events).await?;
         let last_sequence = last.as_ref().map(|message| message.sequence);
-        let last = last.as_ref().map(id_of).transpose()?;
+        let last = last.as_ref().map(event_id).transpose()?;
 
         let mut checkpoint = match (stored, last) {
             (Some(stored), _) => remembered
@@ -175,9 +175,9 @@ impl CheckpointStore {
             (None, None) => Checkpoint::at(grid_id, Cursor::after_entry(partition, 0)),
         };
         // Only this node's memory shows that both streams were lost.
-        let witness = stored.map_or(remembered, |_| Some(checkpoint));
-        let is_lost = match (last, witness) {
-            (None, Some(witness)) => witness.is_lost(&connection.events).await?,
+        let last_known = stored.map_or(remembered, |_| Some(checkpoint));
+        let is_lost = match (last, last_known) {
+            (None, Some(last_known)) => last_known.is_lost(&connection.events).await?,
             _ => false,
         };
         if let Some(last) = last {

@@ -108,10 +108,10 @@ impl Encoder {
     /// `None` if the change is not exportable, or not selected.
     pub(super) fn encode(
         &self,
-        place: (Cursor, Timestamp),
+        position: (Cursor, Timestamp),
         change: &dyn AnyChange,
     ) -> Result<Option<Message>, ExportError> {
-        if place.1.as_millis() < self.since_ms {
+        if position.1.as_millis() < self.since_ms {
             return Ok(None);
         }
         if let Some(units::Change::Event(event)) = change.of_units() {
@@ -121,23 +121,23 @@ impl Encoder {
                 return Ok(None);
             }
             let address = of.to_string().replace(is_noncharacter, "\u{FFFD}");
-            let message = self.message(place, &name, Some((&address, of.key)), &event.data);
+            let message = self.message(position, &name, Some((&address, of.key)), &event.data);
             return message.map(Some);
         }
         if let Some(units::Change::Space(change)) = change.of_units() {
-            return self.of_space(place, change).transpose();
+            return self.encode_space_change(position, change).transpose();
         }
         let exportable = self.application.exportable(change);
         let selected = exportable.filter(|(name, ..)| self.selection.has(name));
         let message = selected.map(|(name, entity, data)| {
-            self.message(place, name, Some((&entity.to_string(), entity)), data)
+            self.message(position, name, Some((&entity.to_string(), entity)), data)
         });
         message.transpose()
     }
 
-    fn of_space(
+    fn encode_space_change(
         &self,
-        place: (Cursor, Timestamp),
+        position: (Cursor, Timestamp),
         change: &EntryChange,
     ) -> Option<Result<Message, ExportError>> {
         let EntryChange {
@@ -159,7 +159,7 @@ impl Encoder {
             deliveries: (entry.deliveries > 0).then_some(entry.deliveries),
         };
         let subject = format!("{space}/{}", entry.key).replace(is_noncharacter, "\u{FFFD}");
-        Some(self.message(place, &name, Some((&subject, change.id)), data))
+        Some(self.message(position, &name, Some((&subject, change.id)), data))
     }
 
     /// The event that stands for a gap. Its `cursor` is the end of the gap's last entry, which no change event has.

@@ -11,7 +11,7 @@ use grid_config::ExportSettings;
 use super::error::{ExportError, SetupError};
 
 /// The timeout for connecting, and for each reply.
-pub(super) const BROKER_WAIT: Duration = Duration::from_secs(5);
+pub(super) const BROKER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The length of an NKey seed. A user's seed starts with `SU`.
 const SEED_BYTES: usize = 58;
 
@@ -52,7 +52,7 @@ fn with_credentials(options: ConnectOptions, path: &Path) -> Result<ConnectOptio
 pub(super) fn connect_options(settings: &ExportSettings) -> Result<ConnectOptions, SetupError> {
     let mut options = ConnectOptions::new()
         .name("spacegrid-export")
-        .connection_timeout(BROKER_WAIT)
+        .connection_timeout(BROKER_TIMEOUT)
         // The client counts one attempt per server.
         .max_reconnects(settings.nats_urls.len())
         .ignore_discovered_servers();
@@ -81,12 +81,12 @@ pub(super) fn connect_options(settings: &ExportSettings) -> Result<ConnectOption
     Ok(options)
 }
 
-/// Leaves out the brokers whose name lookups stall, because the client's own lookups would pile up. It reports all other errors.
+/// Leaves out the brokers whose name lookups stall, because the client's own lookups would pile up. The client reports all other errors.
 async fn without_stalled_names(urls: &[String]) -> Vec<String> {
     let checks = urls.iter().map(|url| async move {
         if let Ok(server) = url.parse::<ServerAddr>() {
             let lookup = resolver::resolve(server.host(), server.port());
-            let _ = tokio::time::timeout(BROKER_WAIT, lookup).await.ok()?;
+            let _ = tokio::time::timeout(BROKER_TIMEOUT, lookup).await.ok()?;
         }
         Some(url.clone())
     });

@@ -67,7 +67,7 @@ impl PartitionExporter {
         };
         self.job.idle();
         while leadership.wait_for(|now| now.is_local).await.is_ok() {
-            self.enter(ExportState::Starting);
+            self.set_state(ExportState::Starting);
             tokio::select! {
                 never = self.lead() => match never {},
                 _ = leadership.wait_for(|now| !now.is_local) => {}
@@ -78,7 +78,7 @@ impl PartitionExporter {
         self.job.finish();
     }
 
-    fn enter(&self, state: ExportState) {
+    fn set_state(&self, state: ExportState) {
         self.progress.send_modify(|progress| {
             progress.state = Some(state);
             progress.last_error = None;
@@ -144,7 +144,7 @@ impl PartitionExporter {
         session.save().await?;
         // Any other error stays in the status until the export advances.
         if was_unavailable {
-            self.enter(ExportState::Starting);
+            self.set_state(ExportState::Starting);
         }
         tokio::select! {
             failed = session.run() => failed,
@@ -239,7 +239,7 @@ impl Session<'_> {
         }
         self.publish(&messages).await?;
         if let Some(batch) = slice.batches.last() {
-            self.complete_at(batch.at().as_millis());
+            self.set_complete_at(batch.at().as_millis());
         }
         self.advance(Cursor::after_entry(partition, slice.upto_index))
             .await
@@ -327,14 +327,14 @@ impl Session<'_> {
                 self.exporter.published.increment(stored.len() as u64);
                 self.checkpoint.last_event = Some(last.id.cursor);
                 self.checkpoint.last_sequence = sequences.last().copied();
-                self.complete_at(last.at.as_millis());
+                self.set_complete_at(last.at.as_millis());
                 self.advance(last.id.cursor).await?;
             }
         }
         Ok(())
     }
 
-    fn complete_at(&self, at_ms: u64) {
+    fn set_complete_at(&self, at_ms: u64) {
         let progress = &self.exporter.progress;
         progress.send_modify(|progress| progress.complete_at_ms = at_ms);
     }
@@ -342,7 +342,7 @@ impl Session<'_> {
     /// Records that every selected event up to `position` is in the stream.
     async fn advance(&mut self, position: Cursor) -> Result<(), ExportError> {
         self.checkpoint.position = position.max(self.checkpoint.position);
-        self.exporter.enter(self.source);
+        self.exporter.set_state(self.source);
         match &self.connection.too_few_replicas {
             Some(problem) => self.exporter.job.failed(problem),
             None => self.exporter.job.succeeded(),

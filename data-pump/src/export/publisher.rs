@@ -27,9 +27,9 @@ use async_recursion::async_recursion;
 use uuid::Uuid;
 
 use super::broker::{BURST_MAX, Connection, Pipelining};
-use super::checkpoint::{Checkpoint, id_of};
+use super::checkpoint::{Checkpoint, event_id};
 use super::cloud_event::Message;
-use super::connect::BROKER_WAIT;
+use super::connect::BROKER_TIMEOUT;
 use super::error::ExportError;
 
 /// The most subjects whose last sequence is cached. A full cache is emptied.
@@ -185,7 +185,7 @@ impl Publisher {
         for (message, number) in others.iter().zip(1..) {
             let (subject, body) = (message.subject.clone(), message.body.clone());
             let sending = client.publish_with_headers(subject, headers(message, number), body);
-            let sent = tokio::time::timeout(BROKER_WAIT, sending).await;
+            let sent = tokio::time::timeout(BROKER_TIMEOUT, sending).await;
             if sent.map_err(ExportError::unavailable)?.is_err() {
                 return Ok(Vec::new());
             }
@@ -227,7 +227,7 @@ impl Publisher {
         let Some(last) = last else {
             return Ok(0);
         };
-        let id = id_of(&last)?;
+        let id = event_id(&last)?;
         if id.grid_id == next.id.grid_id && id.cursor >= next.id.cursor {
             return Err(ExportError::Conflict);
         }

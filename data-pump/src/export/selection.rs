@@ -20,7 +20,7 @@ fn selects(choice: &str, event_type: &str) -> bool {
 }
 
 /// Whether a unit or a space could have such an event. Either may be created later.
-fn fits_a_deployment(choice: &str) -> bool {
+fn is_unit_or_space_pattern(choice: &str) -> bool {
     let are_names = |names: &[&str]| names.iter().all(|name| check_name(name).is_ok());
     match choice.split('.').collect::<Vec<_>>().as_slice() {
         ["unit", names @ .., "*"] => names.len() < UNIT_NAMES && are_names(names),
@@ -40,7 +40,7 @@ impl Selection {
         choices: &[String],
     ) -> Result<Self, SetupError> {
         let is_known = |choice: &str| {
-            fits_a_deployment(choice) || types.iter().any(|one| selects(choice, one))
+            is_unit_or_space_pattern(choice) || types.iter().any(|one| selects(choice, one))
         };
         match choices.iter().find(|choice| !is_known(choice)).cloned() {
             Some(choice) => Err(SetupError::UnknownEvent { choice, types }),

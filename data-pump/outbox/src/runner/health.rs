@@ -8,7 +8,7 @@ use super::progress::Progress;
 use crate::job::{QueueSpec, REQUEST_QUEUE, Step, WEBHOOK_QUEUE};
 use crate::job_runner::JobRunner;
 
-/// The grace period of a queue. A single email may be deferred for minutes, and a service's outage has its own, earlier finding.
+/// The grace period of a queue. A single email may be deferred for minutes, and a service's outage has its own, earlier health finding.
 pub const QUEUE_GRACE: Duration = Duration::from_secs(900);
 
 static WEBHOOKS: JobSpec = JobSpec::new(
@@ -64,7 +64,7 @@ pub(super) fn report(job: &Job, step: &Step) {
         Step::Unreachable(_, error) | Step::Refused(error) | Step::RetryAfter(_, error) => {
             job.failed(error)
         }
-        // A job that is given up has its own finding.
+        // A job that is given up has its own health finding.
         Step::Waits(..) | Step::Busy | Step::GivenUp(_) => {}
     }
 }

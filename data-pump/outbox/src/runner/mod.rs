@@ -116,13 +116,13 @@ async fn run(
     scheduler: Job,
 ) {
     let (batch, committing) = BatchedResults::new(client.clone());
-    let of_runner = Arc::clone(&outbox.runner).background_jobs(&client);
+    let runner_tasks = Arc::clone(&outbox.runner).background_jobs(&client);
     // Dropping this set aborts the background jobs.
-    let _background: JoinSet<()> = of_runner.into_iter().chain([committing]).collect();
+    let _background: JoinSet<()> = runner_tasks.into_iter().chain([committing]).collect();
     let queue_health = QueueHealth::new(client.jobs(), &*outbox.runner);
     let mut queues = Queues::new(outbox.progress());
     // The highest job number of each partition that is already queued.
-    let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
+    let mut last_queued: BTreeMap<PartitionId, u64> = BTreeMap::new();
     let mut hold = RestoreHold::default();
     let mut urls = webhook_jobs::AssignedUrls::default();
     let mut scan_at = Instant::now();
@@ -135,20 +135,20 @@ async fn run(
         let now = Instant::now();
         if scan_at <= now {
             scan_at = now + SCAN_INTERVAL;
-            seen.clear();
+            last_queued.clear();
             for (partition, receiver) in urls.refresh(&client, outbox.kind) {
                 for queue in [WEBHOOK_QUEUE, REQUEST_QUEUE] {
                     queues
                         .schedule(queue)
                         .lock()
-                        .restart(partition, receiver, now);
+                        .reset_backoff(partition, receiver, now);
                 }
             }
             outbox.runner.share_rate_limits(client.gateways().len());
             queue_health.refresh(&outbox.progress);
             scheduler.succeeded();
         }
-        scan(&client, &outbox, &mut queues, &mut seen, &mut hold).await;
+        scan(&client, &outbox, &mut queues, &mut last_queued, &mut hold).await;
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
         queues.start_due(|queue, job_id, job_state| {
             let job = client.job(job_id.0, job_id.1)?;
@@ -175,19 +175,19 @@ async fn run(
     }
 }
 
-/// Queues new jobs. If `seen` is empty, scans all jobs and also drops the queued ones that no longer exist.
+/// Queues new jobs. If `last_queued` is empty, scans all jobs and also drops the queued ones that no longer exist.
 async fn scan(
     client: &GridClient<Platform>,
     outbox: &Outbox,
     queues: &mut Queues,
-    seen: &mut BTreeMap<PartitionId, u64>,
+    last_queued: &mut BTreeMap<PartitionId, u64>,
     hold: &mut RestoreHold,
 ) {
     let now = Instant::now();
-    let is_full_scan = seen.is_empty();
+    let is_full_scan = last_queued.is_empty();
     let mut open_jobs = BTreeSet::new();
     for partition in client.local_partitions() {
-        let after = seen.get(&partition).copied().unwrap_or(0);
+        let after = last_queued.get(&partition).copied().unwrap_or(0);
         let Some(OpenJobs { grid, errands }) = client.jobs_after(partition, after) else {
             continue;
         };
@@ -204,7 +204,7 @@ async fn scan(
             }
         }
         let last = errands.last().map_or(after, |job| job.number);
-        seen.insert(partition, last);
+        last_queued.insert(partition, last);
         let waiting = errands.into_iter().filter(|job| job.given_up.is_none());
         for job in waiting {
             let job_id = (partition, job.number);
@@ -258,7 +258,7 @@ async fn attempt(
         },
         None => catching_panic(outbox.runner.attempt(running)).await,
     };
-    // The end of a probe does not show that the service works.
+    // A probe only connects, so its result does not show that the service handles requests.
     if let Some(reporter) = reporter.filter(|_| !(is_probe && matches!(step, Step::Done(_)))) {
         health::report(&reporter, &step);
     }

@@ -10,7 +10,7 @@ use grid::GridClient;
 use processing_unit::Platform;
 
 /// How long other nodes may take to report their partitions.
-const STATUS_WAIT: Duration = Duration::from_secs(1);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a report is reused, so that a burst of jobs does not become a burst of status requests.
 const STATUS_AGE_MAX: Duration = Duration::from_secs(1);
 
@@ -24,7 +24,7 @@ impl RestoreHold {
         if let Some((is_held, _)) = self.0.filter(|(_, at)| at.elapsed() < STATUS_AGE_MAX) {
             return is_held;
         }
-        let nodes = client.cluster_status(Instant::now() + STATUS_WAIT).await;
+        let nodes = client.cluster_status(Instant::now() + STATUS_TIMEOUT).await;
         let mut statuses = nodes.iter().filter_map(|node| node.status.as_ref());
         let is_held = statuses.any(|status| {
             let replicas = status.replicas.iter();

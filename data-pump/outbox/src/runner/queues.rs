@@ -37,8 +37,8 @@ impl Queue {
         start: &impl Fn(QueueSpec, JobId, JobState) -> Option<A>,
     ) {
         let now = Instant::now();
-        while self.free() > 0 && self.probe_at.is_none_or(|at| at <= now) {
-            let due = self.schedule.lock().take(now, self.free());
+        while self.free_slots() > 0 && self.probe_at.is_none_or(|at| at <= now) {
+            let due = self.schedule.lock().take(now, self.free_slots());
             let Some((job_id, job_state)) = due else {
                 return;
             };
@@ -51,7 +51,7 @@ impl Queue {
         }
     }
 
-    fn free(&self) -> usize {
+    fn free_slots(&self) -> usize {
         self.spec.concurrency - self.attempts.len()
     }
 
@@ -71,7 +71,7 @@ impl Queue {
 
     /// When the next job is due; `None` if there is none, or the queue is at its limit.
     fn next(&self) -> Option<Instant> {
-        let due = self.schedule.lock().next().filter(|_| self.free() > 0)?;
+        let due = self.schedule.lock().next().filter(|_| self.free_slots() > 0)?;
         Some(self.probe_at.map_or(due, |at| at.max(due)))
     }
 }

@@ -51,12 +51,12 @@ pub(crate) struct NextAttempt {
     pub(crate) error: ErrorUpdate,
 }
 
-/// The properties of a job that decide its turn.
+/// The properties of a job that decide when it runs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct JobProfile {
     pub(crate) kind: JobKind,
     pub(crate) priority: Priority,
-    /// Set for the jobs of which one receiver can have many at a time.
+    /// The target of a unit's webhook or request. Concurrency is also limited per receiver.
     pub(crate) receiver: Option<Uuid>,
 }
 
@@ -66,14 +66,14 @@ struct ScheduledJob {
     /// Whether the running attempt uses settings that have changed since.
     is_outdated: bool,
     job_state: JobState,
-    /// `None` while it is being tried.
+    /// When the next attempt is due; `None` during an attempt.
     at: Option<Instant>,
     tries: u32,
     blocker: Option<Blocker>,
 }
 
 impl ScheduledJob {
-    fn bring_forward(&mut self, job_id: JobId, due: &mut Turns, now: Instant) {
+    fn bring_forward(&mut self, job_id: JobId, due: &mut DueIndex, now: Instant) {
         let priority = self.profile.priority;
         if let Some(at) = self.at.filter(|at| *at > now)
             && due.remove(&(priority, at, job_id))
@@ -106,32 +106,32 @@ pub struct JobAttempts {
 struct BusyReceiver {
     running: usize,
     /// Due jobs that wait for one of those attempts to end.
-    held: BTreeSet<Turn>,
+    held: BTreeSet<DueKey>,
 }
 
-/// A job's next attempt. Among the jobs that are due, the first in this order runs next.
-type Turn = (Priority, Instant, JobId);
+/// The sort key of a job's next attempt. Among the jobs that are due, the first in this order runs next.
+type DueKey = (Priority, Instant, JobId);
 
 #[derive(Debug, Default)]
-struct Turns(BTreeMap<Priority, BTreeSet<Turn>>);
+struct DueIndex(BTreeMap<Priority, BTreeSet<DueKey>>);
 
-impl Turns {
-    fn insert(&mut self, turn: Turn) {
-        self.0.entry(turn.0).or_default().insert(turn);
+impl DueIndex {
+    fn insert(&mut self, key: DueKey) {
+        self.0.entry(key.0).or_default().insert(key);
     }
 
-    fn extend(&mut self, turns: impl IntoIterator<Item = Turn>) {
-        turns.into_iter().for_each(|turn| self.insert(turn));
+    fn extend(&mut self, keys: impl IntoIterator<Item = DueKey>) {
+        keys.into_iter().for_each(|key| self.insert(key));
     }
 
-    fn remove(&mut self, turn: &Turn) -> bool {
+    fn remove(&mut self, key: &DueKey) -> bool {
         self.0
-            .get_mut(&turn.0)
-            .is_some_and(|turns| turns.remove(turn))
+            .get_mut(&key.0)
+            .is_some_and(|keys| keys.remove(key))
     }
 
-    /// The earliest turn of each priority, highest priority first.
-    fn first_turns(&self) -> impl Iterator<Item = Turn> {
+    /// The earliest key of each priority, highest priority first.
+    fn first_keys(&self) -> impl Iterator<Item = DueKey> {
         self.0.values().filter_map(BTreeSet::first).copied()
     }
 }
@@ -140,7 +140,7 @@ impl Turns {
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
     jobs: BTreeMap<JobId, ScheduledJob>,
-    due: Turns,
+    due: DueIndex,
     busy: BTreeMap<Uuid, BusyReceiver>,
     /// The most recent error text, shared because one outage blocks thousands of jobs.
     last_error: Option<Arc<str>>,
@@ -166,18 +166,18 @@ impl Schedule {
         self.jobs.contains_key(&job_id)
     }
 
-    /// The next job that is due. A receiver gets no more attempts than the queue has `free` places, so one that hangs leaves
+    /// The next job that is due. A receiver gets no more attempts than the queue has `free` slots, so one that hangs leaves
     /// room for the others.
     pub(crate) fn take(&mut self, now: Instant, free: usize) -> Option<(JobId, JobState)> {
         loop {
-            let turn = self.due.first_turns().find(|(_, at, _)| *at <= now)?;
-            self.due.remove(&turn);
-            let (.., job_id) = turn;
+            let key = self.due.first_keys().find(|(_, at, _)| *at <= now)?;
+            self.due.remove(&key);
+            let (.., job_id) = key;
             let job = self.jobs.get_mut(&job_id)?;
             if let Some(receiver) = job.profile.receiver {
                 let busy = self.busy.entry(receiver).or_default();
                 if busy.running >= free {
-                    busy.held.insert(turn);
+                    busy.held.insert(key);
                     continue;
                 }
                 busy.running += 1;
@@ -196,14 +196,14 @@ impl Schedule {
         if busy.running == 0 {
             return self.due.extend(busy.held);
         }
-        // Two for one, so that the receiver's concurrency grows back when the queue has room.
+        // Release two held jobs per finished attempt, so that the receiver's concurrency grows back when the queue has room.
         self.due
             .extend(std::iter::from_fn(|| busy.held.pop_first()).take(2));
         self.busy.insert(receiver, busy);
     }
 
     /// Ends the backoff of a receiver's jobs in a partition, because its settings have changed.
-    pub(crate) fn restart(&mut self, partition: PartitionId, receiver: Uuid, now: Instant) {
+    pub(crate) fn reset_backoff(&mut self, partition: PartitionId, receiver: Uuid, now: Instant) {
         let jobs = self.jobs.range_mut((partition, 0)..=(partition, u64::MAX));
         for (job_id, job) in jobs.filter(|(_, job)| job.profile.receiver == Some(receiver)) {
             (job.job_state, job.is_outdated) = (JobState::default(), job.at.is_none());
@@ -221,7 +221,7 @@ impl Schedule {
 
     /// The time of the next attempt.
     pub(crate) fn next(&self) -> Option<Instant> {
-        self.due.first_turns().map(|(_, at, _)| at).min()
+        self.due.first_keys().map(|(_, at, _)| at).min()
     }
 
     /// Reschedules a job after an attempt.
@@ -287,10 +287,10 @@ impl Schedule {
         let Some(at) = at else {
             return self.finish_attempt(profile.receiver);
         };
-        let turn = (profile.priority, at, job_id);
-        self.due.remove(&turn);
+        let key = (profile.priority, at, job_id);
+        self.due.remove(&key);
         if let Some(busy) = profile.receiver.and_then(|id| self.busy.get_mut(&id)) {
-            busy.held.remove(&turn);
+            busy.held.remove(&key);
         }
     }
 
@@ -437,7 +437,7 @@ mod tests {
             [9, 9].map(|free| take(&mut schedule, free)),
             [Some(3), None]
         );
-        schedule.restart(partition, hanging, now);
+        schedule.reset_backoff(partition, hanging, now);
         schedule.reschedule((partition, 2), backoff, now);
         assert_eq!(
             [9, 9].map(|free| take(&mut schedule, free)),

@@ -1,4 +1,4 @@
-//! Attempts webhooks and units' requests. A unit's job goes to the URL that is assigned now, which may not be the one of its call.
+//! Attempts webhooks and units' requests. A unit's job goes to the URL that is assigned now, which may have changed since it was queued.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -6,7 +6,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use tokio::io::AsyncReadExt;
 
 const FILE_BYTES_MAX: u64 = 16 << 10;
-/// A shorter value is taken for no secret: a version or a date may be part of any answer.
+/// A shorter value is not redacted: a version or a date may be part of any response.
 const SECRET_BYTES_MIN: usize = 12;
 /// The headers that the grid's guarantees depend on.
 const RESERVED: [&str; 5] = [

@@ -37,7 +37,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(60);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3_600);
 /// The most bytes that are read of a response, with its head and framing.
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
-/// A connection shows for this long that its service is reachable, so a busy service sees no probes.
+/// A service counts as reachable for this long after a connection, so a busy service sees no probes.
 const REACHABLE_FOR: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
@@ -45,14 +45,14 @@ pub(crate) struct ServiceCaller {
     guard: AddressGuard,
     tls: TlsConnector,
     pub(crate) sections: Vec<ServiceSettings>,
-    /// The connections within [`REACHABLE_FOR`], by [`peer`].
+    /// The times of successful connections within [`REACHABLE_FOR`], by [`reachability_key`].
     reached: Arc<Mutex<BTreeMap<String, Instant>>>,
-    /// An older request may come from a backup, and the lost grid may have sent it.
+    /// When this caller was created. An older request may come from a backup, and the lost grid may have sent it.
     started_ms: u64,
 }
 
 /// Includes the unit, because the settings may allow an origin for one unit only.
-fn peer(unit: &str, receiver: &Receiver) -> String {
+fn reachability_key(unit: &str, receiver: &Receiver) -> String {
     format!("{unit} {} {}", receiver.is_https, receiver.authority)
 }
 
@@ -133,25 +133,25 @@ impl ServiceCaller {
         }
     }
 
-    /// A section that names the unit goes before one for all units.
+    /// The `[services.LABEL]` section for the receiver's origin. One that names the unit overrides one for all units.
     fn section(&self, unit: &str, receiver: &Receiver) -> Option<&ServiceSettings> {
         let origin = Some((
             receiver.is_https,
             receiver.host.to_ascii_lowercase(),
             receiver.port,
         ));
-        let fitting = self.sections.iter().filter(|section| {
+        let matching = self.sections.iter().filter(|section| {
             let has_unit =
                 section.units.is_empty() || section.units.iter().any(|name| name == unit);
             has_unit && section.parsed_origin() == origin
         });
-        fitting.max_by_key(|section| section.units.len())
+        matching.max_by_key(|section| section.units.len())
     }
 
     fn was_just_reached(&self, unit: &str, receiver: &Receiver) -> bool {
         let mut reached = self.reached.lock();
         reached.retain(|_, at| at.elapsed() < REACHABLE_FOR);
-        reached.contains_key(&peer(unit, receiver))
+        reached.contains_key(&reachability_key(unit, receiver))
     }
 
     async fn open(&self, unit: &str, receiver: &Receiver) -> Result<Stream, String> {
@@ -163,7 +163,7 @@ impl ServiceCaller {
         let stream = connect(&self.tls, receiver, &addresses).await?;
         self.reached
             .lock()
-            .insert(peer(unit, receiver), Instant::now());
+            .insert(reachability_key(unit, receiver), Instant::now());
         Ok(stream)
     }
 

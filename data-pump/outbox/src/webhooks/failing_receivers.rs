@@ -23,7 +23,7 @@ impl FailingReceivers {
     /// Records a failed attempt and its duration.
     pub(super) fn record(&self, job_key: Uuid, host: &str, took: Duration, error: &str) {
         let mut receivers = self.0.lock();
-        receivers.retain(|_, receiver| !receiver.outages.is_over(FORGOTTEN_AFTER));
+        receivers.retain(|_, receiver| !receiver.outages.no_failure_within(FORGOTTEN_AFTER));
         if receivers.len() < REPORTED_MAX || receivers.contains_key(&job_key) {
             let receiver = receivers
                 .entry(job_key)
@@ -47,7 +47,7 @@ impl FailingReceivers {
     /// The failing receivers and their errors.
     pub(crate) fn read(&self) -> Vec<ExternalService> {
         let mut receivers = self.0.lock();
-        receivers.retain(|_, receiver| !receiver.outages.is_over(FORGOTTEN_AFTER));
+        receivers.retain(|_, receiver| !receiver.outages.no_failure_within(FORGOTTEN_AFTER));
         receivers.values().map(MonitoredService::read).collect()
     }
 }

@@ -45,7 +45,7 @@ pub use secrets::Secrets;
 /// The timeout of a delivery, from the DNS lookup to the end of the response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The timeout for the response body.
-const REST_TIMEOUT: Duration = Duration::from_millis(500);
+const BODY_TIMEOUT: Duration = Duration::from_millis(500);
 /// The most bytes that are read of a response.
 const RESPONSE_BYTES_MAX: u64 = 64 << 10;
 /// The pause after the first failure. It doubles with each further one.
@@ -58,7 +58,7 @@ const TRIES_MIN: u32 = 8;
 /// The length of a redirect's target in error messages, in characters.
 const LOCATION_CHARS_MAX: usize = 200;
 /// Statuses that are not retried: the receiver wants no more webhooks, or not this one.
-const FINAL: [StatusCode; 4] = [
+const FINAL_STATUSES: [StatusCode; 4] = [
     StatusCode::GONE,
     StatusCode::PAYLOAD_TOO_LARGE,
     StatusCode::UNSUPPORTED_MEDIA_TYPE,
@@ -95,7 +95,7 @@ impl From<String> for DeliveryFailure {
 impl DeliveryFailure {
     /// Decides whether and when to retry, from the webhook's age in ms and its earlier failures.
     fn next(self, age_ms: u64, failures: u32) -> DeliveryOutcome {
-        let is_final = self.status.is_some_and(|status| FINAL.contains(&status));
+        let is_final = self.status.is_some_and(|status| FINAL_STATUSES.contains(&status));
         if is_final || (age_ms > RETRY_PERIOD_MS && failures >= TRIES_MIN) {
             return DeliveryOutcome::Finished(WebhookOutcome::Refused {
                 status: self.status.map(|status| status.as_u16()),
@@ -126,10 +126,10 @@ impl std::fmt::Debug for WebhookSender {
 
 /// The ID by which a receiver detects duplicates. It stays the same when staff resend the webhook as a new job. It covers the content,
 /// because a grid that was restored to an earlier time reuses numbers.
-fn id_of(webhook: &Webhook) -> uuid::Uuid {
+fn webhook_id(webhook: &Webhook) -> uuid::Uuid {
     let content = format!("{} {} {}", webhook.receiver, webhook.number, webhook.body);
     let digest = ring::digest::digest(&ring::digest::SHA256, content.as_bytes());
-    let bytes = std::array::from_fn(|place| digest.as_ref()[place]);
+    let bytes = std::array::from_fn(|index| digest.as_ref()[index]);
     uuid::Builder::from_custom_bytes(bytes).into_uuid()
 }
 
@@ -204,7 +204,7 @@ impl WebhookSender {
         webhook: &Webhook,
     ) -> Result<StatusCode, DeliveryFailure> {
         let at_s = job_attempt.now.as_millis() / 1_000;
-        let id = id_of(webhook);
+        let id = webhook_id(webhook);
         let signature = self
             .secrets
             .sign(webhook.receiver, (id, at_s), &webhook.body);
@@ -220,16 +220,16 @@ impl WebhookSender {
         let request = request.map_err(|error| error.to_string())?;
         let addresses = self.guard.addresses(receiver).await?;
         let stream = connect(&self.tls, receiver, &addresses).await?;
-        let head = exchange(stream, request, RESPONSE_BYTES_MAX, head_of).await?;
+        let head = exchange(stream, request, RESPONSE_BYTES_MAX, discard_body).await?;
         classify(&head)
     }
 }
 
 /// The status is enough, but some servers log an error if their response is not read.
-async fn head_of(response: Response<Incoming>) -> response::Parts {
+async fn discard_body(response: Response<Incoming>) -> response::Parts {
     let (head, mut body) = response.into_parts();
     let rest = async { while let Some(Ok(_)) = body.frame().await {} };
-    let _ = tokio::time::timeout(REST_TIMEOUT, rest).await;
+    let _ = tokio::time::timeout(BODY_TIMEOUT, rest).await;
     head
 }
 
@@ -240,15 +240,15 @@ fn classify(head: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
     }
     let location = head.headers.get(header::LOCATION);
     let location = location.filter(|_| status.is_redirection());
-    let location = location.and_then(|place| place.to_str().ok());
+    let location = location.and_then(|value| value.to_str().ok());
     let reason = match location {
         None => format!("it answers {status}"),
         Some(location) => {
             // The query may contain a secret.
-            let place = location.split(['?', '#']).next().unwrap_or_default();
-            let place: String = place.chars().take(LOCATION_CHARS_MAX).collect();
+            let target = location.split(['?', '#']).next().unwrap_or_default();
+            let target: String = target.chars().take(LOCATION_CHARS_MAX).collect();
             format!(
-                "it answers {status}, to {place}: redirects are not followed, so name that address instead"
+                "it answers {status}, to {target}: redirects are not followed, so name that address instead"
             )
         }
     };

@@ -111,7 +111,7 @@ impl AddressGuard {
         }
     }
 
-    /// A guard for a host that the operator has named elsewhere.
+    /// A guard that allows plain HTTP and any address for `host`, which the operator has named in `[services]`.
     pub(crate) fn allowing(&self, host: &str) -> Self {
         Self {
             hosts: vec![host.to_owned()],

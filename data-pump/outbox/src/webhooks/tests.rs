@@ -160,9 +160,9 @@ async fn each_attempt_has_a_new_signature_and_the_same_id() {
         .map(|request| verified(request, &secret))
         .collect();
     let same = new_webhook(String::new());
-    let id = id_of(&same).to_string();
+    let id = webhook_id(&same).to_string();
     let next = Webhook { number: 4, ..same };
-    assert_ne!(id_of(&next).to_string(), id);
+    assert_ne!(webhook_id(&next).to_string(), id);
     assert_eq!(
         tries,
         [(id.as_str(), "1700000000"), (id.as_str(), "1700000005")]

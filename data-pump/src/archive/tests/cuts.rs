@@ -43,7 +43,7 @@ async fn a_tear_before_the_newest_snapshots_is_listed_once_and_left_out() {
         return;
     };
     for index in [10, 33, 50] {
-        archive.base(index).await;
+        archive.write_snapshot(index).await;
     }
     let mut reader = archive.reader().await;
     let rebuilt = reader.rebuild_with_history(PARTITION, 2, upto(60)).await;

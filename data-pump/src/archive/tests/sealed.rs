@@ -8,7 +8,7 @@ async fn the_integrity_check_reports_every_altered_or_missing_part() {
     let Some(mut archive) = Archive::with_log(60).await else {
         return;
     };
-    archive.base(33).await;
+    archive.write_snapshot(33).await;
     let check = async |archive: &Archive, ticket_keys: &[u8]| {
         let mut reader = archive.reader_with(ticket_keys).await;
         reader.check_integrity(PARTITION).await.expect("read")
@@ -49,10 +49,10 @@ async fn the_integrity_check_reports_every_altered_or_missing_part() {
 
 #[tokio::test]
 async fn an_archive_that_an_earlier_build_began_goes_on_sealed() {
-    let Some(mut archive) = Archive::with_log_under(40, None).await else {
+    let Some(mut archive) = Archive::with_log_and_seal(40, None).await else {
         return;
     };
-    archive.base(15).await;
+    archive.write_snapshot(15).await;
     // An unencrypted archive can be read without any key.
     let mut reader = archive.reader_with(&[]).await;
     reader.check_keys(PARTITION, upto(40)).await.expect("open");
@@ -127,7 +127,7 @@ async fn an_archive_that_an_earlier_build_began_goes_on_sealed() {
         .check_keys(PARTITION, Target::END)
         .await
         .expect_err("not yet");
-    archive.base(84).await;
+    archive.write_snapshot(84).await;
     reader
         .check_keys(PARTITION, Target::END)
         .await

@@ -42,20 +42,20 @@ pub(super) async fn verify_partition(
 ) -> Result<PartitionReport, sqlx::Error> {
     let mut transaction = connection.begin().await?;
     sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
-    let mut walk = Walk::start(verification, &mut transaction, partition).await?;
+    let mut verifier = PartitionVerifier::start(verification, &mut transaction, partition).await?;
     loop {
-        let page = blocks_after(&mut transaction, partition, walk.head.blocks).await?;
+        let page = blocks_after(&mut transaction, partition, verifier.head.blocks).await?;
         if page.is_empty() {
             break;
         }
         for block in page {
             let rows = block.block.rows();
-            walk.block(&mut transaction, block).await?;
+            verifier.block(&mut transaction, block).await?;
             (verification.progress)(Progress::Facts(rows.unsigned_abs()));
         }
-        walk.compare_rows(&mut transaction).await?;
+        verifier.compare_rows(&mut transaction).await?;
     }
-    let report = walk.finish(&mut transaction).await?;
+    let report = verifier.finish(&mut transaction).await?;
     transaction.rollback().await?;
     Ok(report)
 }
@@ -97,7 +97,7 @@ async fn trusted_cut(
     Ok(Some((cut, root)))
 }
 
-struct Walk<'a> {
+struct PartitionVerifier<'a> {
     application: &'static dyn Application,
     partition: i32,
     checkpoint: Option<Checkpoint>,
@@ -119,7 +119,7 @@ struct Walk<'a> {
     findings: Findings,
 }
 
-impl<'a> Walk<'a> {
+impl<'a> PartitionVerifier<'a> {
     async fn start(
         verification: &'a Verification,
         connection: &mut PgConnection,
@@ -215,11 +215,11 @@ impl<'a> Walk<'a> {
             self.compare_rows(connection).await?;
         }
         if number != self.head.blocks.saturating_add(1) {
-            self.gap(number, block.first_index);
+            self.report_missing_blocks(number, block.first_index);
             self.compared_index = self.last_index.max(block.first_index.saturating_sub(1));
         }
-        let places = block.positions();
-        if places.is_none() || !is_later {
+        let positions = block.positions();
+        if positions.is_none() || !is_later {
             let detail = format!(
                 "block {number} does not say which rows it lists, or lists rows of a block before"
             );
@@ -231,8 +231,8 @@ impl<'a> Walk<'a> {
                 last_index: block.last_index,
             });
         }
-        let places = places.filter(|_| is_later).unwrap_or_default();
-        self.expected.extend(places.into_iter().zip(block.hashes()));
+        let positions = positions.filter(|_| is_later).unwrap_or_default();
+        self.expected.extend(positions.into_iter().zip(block.hashes()));
         self.last_index = block.last_index.max(self.last_index);
         let is_next = block.first_leaf == self.head.leaves;
         let link = block.link(&self.head.chain);
@@ -249,10 +249,10 @@ impl<'a> Walk<'a> {
         };
         self.is_chained = known.is_some();
         let head = self.is_chained.then_some(self.head);
-        let place = (number, self.last_index);
+        let end = (number, self.last_index);
         let hashes = block.hashes();
         self.roots
-            .block(connection, place, hashes, head.as_ref(), &mut self.findings)
+            .block(connection, end, hashes, head.as_ref(), &mut self.findings)
             .await
     }
 
@@ -267,7 +267,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Reports the missing blocks before block `found`.
-    fn gap(&mut self, found: i64, first_index: i64) {
+    fn report_missing_blocks(&mut self, found: i64, first_index: i64) {
         let (first, last) = (self.head.blocks.saturating_add(1), found.saturating_sub(1));
         let detail = format!(
             "blocks {first} to {last} are gone, of log indexes above {} and below {first_index}",
@@ -278,7 +278,7 @@ impl<'a> Walk<'a> {
             self.last_index.saturating_add(1),
             detail,
         );
-        self.roots.gap();
+        self.roots.mark_blocks_missing();
         self.is_chained = false;
         self.head.leaves = i64::MIN;
     }
@@ -348,7 +348,7 @@ impl<'a> Walk<'a> {
             found_hashes: self.roots.found_hashes,
             earlier_facts: u64::try_from(self.earlier_facts).unwrap_or(0),
             gaps: self.gaps,
-            seams: self.roots.seams,
+            seams: self.roots.restore_boundaries,
             unsigned_facts: u64::try_from(unsigned).unwrap_or(0),
             blocks: self.blocks,
             roots: self.roots.checked,

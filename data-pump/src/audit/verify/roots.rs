@@ -22,7 +22,7 @@ pub(super) struct Roots<'a> {
     grid_id: Option<Uuid>,
     /// The grid that signed the last valid root, or else the grid that began the chain.
     writer: Option<Uuid>,
-    pub(super) seams: Vec<RestoreBoundary>,
+    pub(super) restore_boundaries: Vec<RestoreBoundary>,
     partition: i32,
     keys: &'a [AuditPublicKey],
     /// Externally saved roots that must be in the database and have not been seen yet.
@@ -59,7 +59,7 @@ impl<'a> Roots<'a> {
         Self {
             grid_id,
             writer: anchor.map(|root| root.grid_id).or(first_grid),
-            seams: Vec::new(),
+            restore_boundaries: Vec::new(),
             partition,
             keys,
             saved: options
@@ -126,7 +126,7 @@ impl<'a> Roots<'a> {
     }
 
     /// Records that blocks are missing, so the current root's tree cannot be recomputed.
-    pub(super) fn gap(&mut self) {
+    pub(super) fn mark_blocks_missing(&mut self) {
         self.tree = None;
     }
 
@@ -194,7 +194,7 @@ impl<'a> Roots<'a> {
         if let Some(from_grid) = self.writer.replace(to_grid)
             && from_grid != to_grid
         {
-            self.seams.push(RestoreBoundary {
+            self.restore_boundaries.push(RestoreBoundary {
                 from_grid,
                 to_grid,
                 after_root: self.newest.as_ref().map_or(0, |root| root.number),

@@ -38,18 +38,18 @@ read_by_name! {
 }
 
 impl Row {
-    fn place(&self) -> IndexAndSeq {
+    fn position(&self) -> IndexAndSeq {
         (self.log_index, self.seq)
     }
 
-    /// Hashes the row as if it were at `place`, with the canonical JSON `payload`. Returns `None` if the timestamp has fractions
+    /// Hashes the row as if it were at `position`, with the canonical JSON `payload`. Returns `None` if the timestamp has fractions
     /// of a millisecond, which the pump never writes.
-    fn leaf_at(&self, partition: i32, place: IndexAndSeq, payload: &str) -> Option<Hash> {
+    fn leaf_at(&self, partition: i32, position: IndexAndSeq, payload: &str) -> Option<Hash> {
         let at_ms = (self.at.0 % US_PER_MS == 0).then_some(self.at.0 / US_PER_MS)?;
         let audited = AuditedChange {
             partition,
-            log_index: place.0,
-            seq: place.1,
+            log_index: position.0,
+            seq: position.1,
             at_ms,
             kind: &self.kind,
             entity: self.entity,
@@ -59,14 +59,14 @@ impl Row {
     }
 
     fn leaf(&self, partition: i32) -> Option<Hash> {
-        self.leaf_at(partition, self.place(), &canonical_json(&self.payload)?)
+        self.leaf_at(partition, self.position(), &canonical_json(&self.payload)?)
     }
 }
 
 /// A change that a block lists, but whose row is missing or altered.
 #[derive(Debug)]
 struct Hole {
-    place: IndexAndSeq,
+    position: IndexAndSeq,
     leaf: Hash,
     /// The row found at this position, if any.
     found: Option<Row>,
@@ -138,46 +138,46 @@ impl Comparison {
         .fetch(connection);
         let mut expected = expected.iter().peekable();
         while let Some(row) = rows.try_next().await? {
-            while let Some((place, leaf)) = expected.next_if(|(place, _)| *place < row.place()) {
-                self.check_absent(*place, *leaf, &dead_lettered);
+            while let Some((position, leaf)) = expected.next_if(|(position, _)| *position < row.position()) {
+                self.check_absent(*position, *leaf, &dead_lettered);
             }
-            match expected.next_if(|(place, _)| *place == row.place()) {
+            match expected.next_if(|(position, _)| *position == row.position()) {
                 Some((_, leaf)) if row.leaf(self.partition) == Some(*leaf) => {
                     self.compared.matching += 1
                 }
-                Some(&(place, leaf)) => {
+                Some(&(position, leaf)) => {
                     let found = Some(row);
-                    self.keep_hole(Hole { place, leaf, found }, findings);
+                    self.keep_hole(Hole { position, leaf, found }, findings);
                 }
                 None => self.keep_stray(row, findings),
             }
         }
-        for (place, leaf) in expected {
-            self.check_absent(*place, *leaf, &dead_lettered);
+        for (position, leaf) in expected {
+            self.check_absent(*position, *leaf, &dead_lettered);
         }
         // Report excess holes now, to bound memory.
-        self.spill(findings);
+        self.report_excess_holes(findings);
         Ok(())
     }
 
     fn check_absent(
         &mut self,
-        place: IndexAndSeq,
+        position: IndexAndSeq,
         leaf: Hash,
         dead_lettered: &BTreeMap<IndexAndSeq, Row>,
     ) {
-        match dead_lettered.get(&place) {
+        match dead_lettered.get(&position) {
             Some(row) if row.leaf(self.partition) == Some(leaf) => {
                 self.compared.matching += 1;
                 self.compared.dead_lettered += 1;
             }
             found => {
-                if found.is_none() && place.0 <= self.expired_index {
+                if found.is_none() && position.0 <= self.expired_index {
                     self.compared.expired += 1;
                     return;
                 }
                 self.holes.push(Hole {
-                    place,
+                    position,
                     leaf,
                     found: found.cloned(),
                 });
@@ -203,7 +203,7 @@ impl Comparison {
     }
 
     /// Reports the holes beyond `UNMATCHED_MAX` without matching them. A long run of missing rows can exceed the limit.
-    fn spill(&mut self, findings: &mut Findings) {
+    fn report_excess_holes(&mut self, findings: &mut Findings) {
         if self.holes.len() > UNMATCHED_MAX {
             for hole in self.holes.split_off(UNMATCHED_MAX) {
                 findings.push(self.altered_or_missing(&hole));
@@ -221,7 +221,7 @@ impl Comparison {
                 is_explained[number] = true;
             }
             let from = moved.map(|number| &strays[number]).or_else(|| {
-                let others = self.holes.iter().filter(|other| other.place != hole.place);
+                let others = self.holes.iter().filter(|other| other.position != hole.position);
                 let mut rows = others.filter_map(|other| other.found.as_ref());
                 rows.find(|row| self.fills(row, hole))
             });
@@ -254,23 +254,23 @@ impl Comparison {
         }
         candidates
             .iter()
-            .any(|row| row.leaf_at(self.partition, hole.place, &payload) == Some(hole.leaf))
+            .any(|row| row.leaf_at(self.partition, hole.position, &payload) == Some(hole.leaf))
     }
 
     fn finding(
         &self,
         fault: Fault,
-        place: IndexAndSeq,
+        position: IndexAndSeq,
         row: Option<&Row>,
         detail: String,
     ) -> Finding {
         Finding {
             fault,
-            place: Some(format!("{}:{}:{}", self.partition, place.0, place.1)),
+            place: Some(format!("{}:{}:{}", self.partition, position.0, position.1)),
             kind: row.map(|row| row.kind.clone()),
             entity: row.map(|row| row.entity),
             detail,
-            order: place,
+            order: position,
         }
     }
 
@@ -278,29 +278,29 @@ impl Comparison {
         match &hole.found {
             Some(row) => {
                 let detail = self.altered_column(row, &hole.leaf);
-                self.finding(Fault::Altered, hole.place, Some(row), detail)
+                self.finding(Fault::Altered, hole.position, Some(row), detail)
             }
             None => {
                 let detail =
                     "the row is neither in changes nor among the parked changes".to_owned();
-                self.finding(Fault::Missing, hole.place, None, detail)
+                self.finding(Fault::Missing, hole.position, None, detail)
             }
         }
     }
 
     fn added(&self, row: &Row) -> Finding {
         let detail = "no block has a row at this place".to_owned();
-        self.finding(Fault::Added, row.place(), Some(row), detail)
+        self.finding(Fault::Added, row.position(), Some(row), detail)
     }
 
     fn reordered(&self, hole: &Hole, row: &Row) -> Finding {
-        let (index, seq) = row.place();
+        let (index, seq) = row.position();
         let detail = format!(
             "the change that belongs here is at {}:{index}:{seq}, a {} of {}",
             self.partition, row.kind, row.entity
         );
         let here = hole.found.as_ref().unwrap_or(row);
-        self.finding(Fault::Reordered, hole.place, Some(here), detail)
+        self.finding(Fault::Reordered, hole.position, Some(here), detail)
     }
 
     /// Identifies the altered column where possible. The payload repeats the kind and entity, so these two can be recovered.
@@ -320,7 +320,7 @@ impl Comparison {
             entity,
             ..row.clone()
         };
-        if corrected.leaf_at(self.partition, row.place(), &payload) != Some(*leaf) {
+        if corrected.leaf_at(self.partition, row.position(), &payload) != Some(*leaf) {
             return "column payload or at".to_owned();
         }
         match (row.kind == kind, row.entity == entity) {
@@ -350,5 +350,5 @@ async fn dead_lettered(
     .bind(upto)
     .fetch_all(connection)
     .await?;
-    Ok(rows.into_iter().map(|row| (row.place(), row)).collect())
+    Ok(rows.into_iter().map(|row| (row.position(), row)).collect())
 }
