@@ -1,4 +1,4 @@
-//! The seam between the pump and the space that it writes. `no_apps` implements it for the platform alone.
+//! The interface between the pump and the space that it writes. `no_apps` implements it for the platform alone.
 
 use std::fmt::Debug;
 use std::iter::Chain;
@@ -34,7 +34,7 @@ macro_rules! sql_files {
 pub struct Schema {
     /// Numbered in one sequence with the platform's. A file with the name of a platform migration is appended to it.
     pub migrations: &'static [SqlFile],
-    /// Each after the views that it reads. Reports depend on them, so their columns can only be appended to.
+    /// Views in dependency order. Reports depend on them, so their columns can only be appended to.
     pub base_views: &'static [SqlFile],
     pub reports: &'static [Report],
     /// The signatures of the functions that the report role may call.
@@ -55,26 +55,26 @@ pub trait Application: Debug + Send + Sync {
     /// The inverse of [`ChangeRow::payload`].
     fn decode_change(&self, json: &str) -> serde_json::Result<Box<dyn AnyChange>>;
 
-    /// An entity's changes are written in order.
+    /// The change's kind and entity ID. An entity's changes are written in order.
     fn kind_and_entity(&self, change: &dyn AnyChange) -> (&'static str, Uuid);
 
-    fn change_row(&self, placed: &LoggedChange<'_>) -> ChangeRow;
+    fn change_row(&self, logged: &LoggedChange<'_>) -> ChangeRow;
 
-    /// Planning a run of changes in several parts must have the same effect as planning it whole.
+    /// Converts changes to rows. Splitting the changes over several calls must not affect the resulting tables.
     fn plan(&self, changes: &[LoggedChange<'_>]) -> Box<dyn Rows>;
 
     fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill>;
 
-    /// Takes the tables back to `state`, at the log index `kept`. The later changes are already in `dead_letter_dropped`.
+    /// Reverts the tables to `state`, at `last_kept_index`. The later changes are already in `dead_letter_dropped`.
     fn revert_rows<'a>(
         &self,
         connection: &'a mut PgConnection,
         partition: i32,
-        kept: i64,
+        last_kept_index: i64,
         state: Box<dyn Partition>,
     ) -> BoxFuture<'a, sqlx::Result<()>>;
 
-    /// The entities that a state has archived, and that neither the database nor a folder of copies has.
+    /// The entities that a state has archived, and that neither the database nor the directory of local copies has.
     fn lost_entities<'a>(
         &self,
         _: &'a mut PgConnection,

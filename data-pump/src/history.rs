@@ -33,7 +33,7 @@ use crate::projections::values::LoggedChange;
 const SESSION: &str = "SET jit = off; BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
 
 /// The condition of the index `changes_of_unit_entities`.
-const OF_UNITS: &str = "AND kind IN ('unit_stored', 'unit_event')";
+const UNIT_KINDS_FILTER: &str = "AND kind IN ('unit_stored', 'unit_event')";
 
 /// Why a history cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -83,7 +83,7 @@ pub struct StoredHistory {
     extent: HistoryExtent,
     /// The first and last log index that may have changes of the entity.
     index_range: (i64, i64),
-    is_of_unit: bool,
+    is_unit_entity: bool,
 }
 
 /// Begins the transaction in which a history is located and read.
@@ -141,7 +141,7 @@ impl StoredHistory {
                 upto_index: index_of(applied_index),
             },
             index_range,
-            is_of_unit: false,
+            is_unit_entity: false,
         }
     }
 
@@ -154,7 +154,7 @@ impl StoredHistory {
         let mut connection = connect(database_url).await?;
         let found = sqlx::query_as(AssertSqlSafe(format!(
             "SELECT grid_id, partition, applied_index FROM pump_checkpoint WHERE partition = (
-                 SELECT partition FROM changes WHERE entity = $1 {OF_UNITS}
+                 SELECT partition FROM changes WHERE entity = $1 {UNIT_KINDS_FILTER}
                  UNION ALL SELECT partition FROM dead_letter WHERE entity = $1
                  UNION ALL SELECT partition FROM dead_letter_dropped WHERE entity = $1 AND reason <> 'left_out'
                  LIMIT 1)"
@@ -163,7 +163,7 @@ impl StoredHistory {
         .fetch_optional(&mut connection)
         .await?;
         Ok(found.map(|checkpoint| Self {
-            is_of_unit: true,
+            is_unit_entity: true,
             ..Self::new(connection, entity, checkpoint, (0, i64::MAX))
         }))
     }
@@ -180,7 +180,7 @@ impl StoredHistory {
         decode: impl Fn(&str) -> serde_json::Result<C>,
         mut visit: impl FnMut(StoredChange<C>) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
-        let kinds = if self.is_of_unit { OF_UNITS } else { "" };
+        let kinds = if self.is_unit_entity { UNIT_KINDS_FILTER } else { "" };
         // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
         let mut rows = sqlx::query_as::<_, EncodedChange>(AssertSqlSafe(format!(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (

@@ -51,21 +51,21 @@ impl Application for NoApps {
         (kind.name, kind.entity)
     }
 
-    fn change_row(&self, placed: &LoggedChange<'_>) -> ChangeRow {
-        let payload = json(downcast(placed.change));
-        ChangeRow::new(placed, self.kind_and_entity(placed.change), payload)
+    fn change_row(&self, logged: &LoggedChange<'_>) -> ChangeRow {
+        let payload = json(downcast(logged.change));
+        ChangeRow::new(logged, self.kind_and_entity(logged.change), payload)
     }
 
     fn plan(&self, changes: &[LoggedChange<'_>]) -> Box<dyn Rows> {
         let mut rows = PlatformRows::default();
-        for placed in changes {
-            rows.changes.push(self.change_row(placed));
-            match placed.change.of_units() {
-                Some(units::Change::Stored(row)) => rows.add(row, version(placed)),
+        for logged in changes {
+            rows.changes.push(self.change_row(logged));
+            match logged.change.of_units() {
+                Some(units::Change::Stored(row)) => rows.add(row, version(logged)),
                 Some(units::Change::Space(change)) => {
-                    rows.add(&units::Row::from(change), version(placed))
+                    rows.add(&units::Row::from(change), version(logged))
                 }
-                Some(units::Change::Deployed(deployment)) => rows.add(deployment, version(placed)),
+                Some(units::Change::Deployed(deployment)) => rows.add(deployment, version(logged)),
                 _ => {}
             }
         }
@@ -81,19 +81,19 @@ impl Application for NoApps {
         })
     }
 
-    /// Deletes the records that were written after `kept`. Units are never archived, so the state can supply all the others.
+    /// Deletes the records that were written after `last_kept_index`. Units are never archived, so the state can supply all the others.
     fn revert_rows<'a>(
         &self,
         connection: &'a mut PgConnection,
         partition: i32,
-        kept: i64,
+        last_kept_index: i64,
         state: Box<dyn Partition>,
     ) -> BoxFuture<'a, sqlx::Result<()>> {
         let mut refill = self.refill(state);
         Box::pin(async move {
             sqlx::query("DELETE FROM records WHERE partition = $1 AND version > $2")
                 .bind(partition)
-                .bind(kept)
+                .bind(last_kept_index)
                 .execute(&mut *connection)
                 .await?;
             while let Some(RefillBatch { rows, .. }) = refill.next_batch(REVERT_ROWS_MAX) {

@@ -158,7 +158,7 @@ async fn run_migrations(
     if let Some(has_apps) = read_has_apps(connection).await?
         && has_apps != application.has_apps()
     {
-        lock.end(connection).await?;
+        lock.release(connection).await?;
         return Err(SchemaError::OtherKind { has_apps });
     }
     tracing::info!("the database's tables are brought up to date");
@@ -171,7 +171,7 @@ async fn run_migrations(
         }
         other => SchemaError::Migration(other),
     })?;
-    lock.end(connection).await?;
+    lock.release(connection).await?;
     sqlx::query(
         "SELECT set_config('statement_timeout', $1, false), set_config('lock_timeout', $2, false)",
     )

@@ -50,7 +50,7 @@ read_by_name! {
         pub seq: i32,
         pub kind: String,
         pub entity: Uuid,
-        /// `rejected` or `seat_sold_twice`.
+        /// `rejected`, `behind` (blocked by an earlier dead letter of its entity) or `seat_sold_twice`.
         pub reason: String,
         pub error: String,
     }
@@ -206,7 +206,7 @@ impl Verifier {
         .await
     }
 
-    /// Whether the tables were refilled from memory after a gap in the log. The postings of that gap are lost.
+    /// Whether the tables were refilled from memory after a gap in the log. The ledger postings of that gap are lost.
     #[async_recursion]
     pub async fn has_gap(&mut self) -> Result<bool, sqlx::Error> {
         sqlx::query_scalar("SELECT EXISTS (SELECT FROM pump_checkpoint WHERE filled_index > 0)")

@@ -74,7 +74,7 @@ async fn connect_to_backend(database: &Database) -> (PgConnection, i32) {
 }
 
 #[tokio::test]
-async fn a_cluster_is_made_kept_and_stopped() {
+async fn a_cluster_keeps_its_data_across_restarts() {
     let folder = data_dir();
     let Some(database) = start(folder.path()).await else {
         return;
@@ -115,7 +115,7 @@ async fn a_cluster_is_made_kept_and_stopped() {
 }
 
 #[tokio::test]
-async fn a_folder_that_only_root_may_enter_will_do() {
+async fn a_cluster_starts_in_a_folder_that_only_root_can_access() {
     // A temporary folder has mode 0700, so only root can access it when the test runs as root.
     let folder = tempfile::tempdir().expect("folder");
     let deep = folder.path().join("a".repeat(100));
@@ -162,19 +162,19 @@ async fn sessions_get_a_lower_priority_but_the_server_does_not() {
     };
     let (connection, backend) = connect_to_backend(&database).await;
     wait_until("the backend steps back", || {
-        share(backend) == SESSIONS_SHARE
+        priority(backend) == SESSION_PRIORITY
     });
     let own = i32::try_from(std::process::id()).expect("a process number");
-    assert_eq!(share(server_pid(folder.path())), share(own));
+    assert_eq!(priority(server_pid(folder.path())), priority(own));
     drop(connection);
     database.stop().await.expect("stops by itself");
 }
 
 /// Niceness 4 with the default scheduling policy: a reduced CPU share on a busy machine.
-const SESSIONS_SHARE: (i64, i64) = (4, 0);
+const SESSION_PRIORITY: (i64, i64) = (4, 0);
 
 /// A process's niceness and scheduling policy.
-fn share(pid: i32) -> (i64, i64) {
+fn priority(pid: i32) -> (i64, i64) {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("it runs");
     // proc(5): they are the 19th and the 41st field; the second is a name that may have spaces in it.
     let (_, after_name) = stat.rsplit_once(") ").expect("a name");
@@ -204,7 +204,7 @@ async fn a_killed_server_is_started_again() {
 }
 
 #[tokio::test]
-async fn a_server_goes_with_its_killed_parent() {
+async fn a_server_stops_when_its_parent_is_killed() {
     let folder = data_dir();
     if start(folder.path()).await.is_none() {
         return;
@@ -228,7 +228,7 @@ async fn a_server_goes_with_its_killed_parent() {
     database.stop().await.expect("stops by itself");
 }
 
-/// Not a test: the parent of [`a_server_goes_with_its_killed_parent`].
+/// Not a test: the parent of [`a_server_stops_when_its_parent_is_killed`].
 #[tokio::test]
 #[ignore = "run by another test"]
 async fn parent_that_waits() {

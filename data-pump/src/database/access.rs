@@ -52,17 +52,17 @@ impl AccessError {
     pub fn of(error: &sqlx::Error) -> Option<Self> {
         match error {
             sqlx::Error::Database(error) => {
-                Self::of_server_error(&error.code().unwrap_or_default(), error.message())
+                Self::from_server_error(&error.code().unwrap_or_default(), error.message())
             }
             sqlx::Error::Tls(error) if error.to_string() == NO_TLS => Some(Self::NoTls),
             // The CA file cannot be read.
             sqlx::Error::Tls(_) => Some(Self::CertificateNotTrusted),
-            sqlx::Error::Io(error) => Self::of_connection(error),
+            sqlx::Error::Io(error) => Self::from_io_error(error),
             _ => None,
         }
     }
 
-    fn of_server_error(code: &str, message: &str) -> Option<Self> {
+    fn from_server_error(code: &str, message: &str) -> Option<Self> {
         Some(match code {
             "28P01" => Self::WrongPassword,
             "28000" => Self::NotAdmitted,
@@ -80,14 +80,14 @@ impl AccessError {
         })
     }
 
-    fn of_connection(error: &io::Error) -> Option<Self> {
+    fn from_io_error(error: &io::Error) -> Option<Self> {
         let inner = error.get_ref()?;
         if let Some(reason) = inner.downcast_ref::<UnsuitableServer>() {
             return match reason {
                 UnsuitableServer::ReadOnly { .. } => Some(Self::ReadOnly),
                 UnsuitableServer::Pooled { .. } => Some(Self::Pooler),
-                UnsuitableServer::NoFile => Some(Self::CertificateNotTrusted),
-                UnsuitableServer::Silent { .. } => None,
+                UnsuitableServer::TlsFileMissing => Some(Self::CertificateNotTrusted),
+                UnsuitableServer::TimedOut { .. } => None,
             };
         }
         inner
@@ -113,9 +113,9 @@ pub(crate) enum UnsuitableServer {
     )]
     Pooled { host: String },
     #[error("a file that the address names (sslrootcert, sslcert, sslkey) is not there")]
-    NoFile,
+    TlsFileMissing,
     #[error("no answer within {} s", .wait.as_secs())]
-    Silent { wait: Duration },
+    TimedOut { wait: Duration },
 }
 
 impl From<UnsuitableServer> for sqlx::Error {
@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn access_errors_are_distinguished_from_an_unreachable_server() {
-        let of = |code, message| AccessError::of_server_error(code, message);
+        let of = |code, message| AccessError::from_server_error(code, message);
         assert_eq!(of("28P01", "…"), Some(AccessError::WrongPassword));
         assert_eq!(of("08006", "…"), None);
         let pooler = of("08P01", "unsupported startup parameter: search_path");

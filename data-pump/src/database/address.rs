@@ -58,7 +58,7 @@ impl fmt::Debug for Address {
 /// An open connection, and whether its server accepts writes.
 struct ProbedConnection {
     connection: PgConnection,
-    takes_writes: bool,
+    is_writable: bool,
     host: String,
 }
 
@@ -67,7 +67,7 @@ impl Address {
     pub(crate) fn parse(url: &str) -> Result<Self, sqlx::Error> {
         let has_ca =
             parameters(url).any(|(name, _)| CA_PARAMETERS.contains(&name)) || has_ca_file();
-        let urls = one_host_each(url);
+        let urls = split_hosts(url);
         let servers = urls.iter().map(|url| options(url, has_ca));
         Ok(Self {
             servers: servers.collect::<Result<_, _>>()?,
@@ -87,7 +87,7 @@ impl Address {
     /// Connects to a writable server, or fails.
     pub(crate) async fn connect_to_write(&self, name: &str) -> Result<PgConnection, sqlx::Error> {
         let opened = self.open(name).await?;
-        match opened.takes_writes {
+        match opened.is_writable {
             true => Ok(opened.connection),
             false => Err(UnsuitableServer::ReadOnly { host: opened.host }.into()),
         }
@@ -100,7 +100,7 @@ impl Address {
         let mut failure = sqlx::Error::Configuration("it names no server".into());
         while let Some(opened) = openings.next().await {
             match opened {
-                Ok(opened) if opened.takes_writes => return Ok(opened),
+                Ok(opened) if opened.is_writable => return Ok(opened),
                 Ok(opened) => standby = Some(opened),
                 Err(error) => failure = error,
             }
@@ -167,7 +167,7 @@ async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection,
     let mut connection = match connect(&options).await {
         // Like psql, fall back to plain text if TLS is only preferred.
         Err(error)
-            if matches!(options.get_ssl_mode(), PgSslMode::Prefer) && is_about_tls(&error) =>
+            if matches!(options.get_ssl_mode(), PgSslMode::Prefer) && may_succeed_without_tls(&error) =>
         {
             let plain = options.clone().ssl_mode(PgSslMode::Disable);
             connect(&plain).await.map_err(|_| error)?
@@ -178,7 +178,7 @@ async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection,
     let is_read_only: String = within(CONNECT_WAIT, setup).await?.try_get(0)?;
     Ok(ProbedConnection {
         connection,
-        takes_writes: is_read_only != "on",
+        is_writable: is_read_only != "on",
         host: host_of(server),
     })
 }
@@ -189,14 +189,14 @@ async fn connect(options: &PgConnectOptions) -> Result<PgConnection, sqlx::Error
         Err(sqlx::Error::Io(error))
             if error.kind() == std::io::ErrorKind::NotFound && !is_socket(options) =>
         {
-            Err(UnsuitableServer::NoFile.into())
+            Err(UnsuitableServer::TlsFileMissing.into())
         }
         other => other,
     }
 }
 
 /// Whether retrying without TLS may succeed. A server may also accept a user only without TLS.
-fn is_about_tls(error: &sqlx::Error) -> bool {
+fn may_succeed_without_tls(error: &sqlx::Error) -> bool {
     matches!(error, sqlx::Error::Tls(_) | sqlx::Error::Protocol(_))
         || matches!(
             AccessError::of(error),
@@ -244,7 +244,7 @@ fn parameters(url: &str) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Splits a multi-host URL into one URL per host, because the driver's parser accepts only one host.
-fn one_host_each(url: &str) -> Vec<String> {
+fn split_hosts(url: &str) -> Vec<String> {
     let Some((scheme, rest)) = url.split_once("://") else {
         return vec![url.to_owned()];
     };
@@ -278,7 +278,7 @@ mod tests {
         let url =
             "postgres://u:p%40@db1:5432,db2:5433/d?target_session_attrs=read-write&sslmode=require";
         assert_eq!(
-            one_host_each(url),
+            split_hosts(url),
             [
                 "postgres://u:p%40@db1:5432/d?sslmode=require",
                 "postgres://u:p%40@db2:5433/d?sslmode=require"
@@ -292,7 +292,7 @@ mod tests {
             "postgres:///d",
             "nothing",
         ] {
-            assert_eq!(one_host_each(url), [url]);
+            assert_eq!(split_hosts(url), [url]);
         }
     }
 

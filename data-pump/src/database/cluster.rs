@@ -51,7 +51,7 @@ const SETTINGS: &[(&str, &str)] = &[
 ];
 
 /// `shared_buffers` is the machine's memory divided by this number.
-const SHARED_BUFFERS_PART: u64 = 8;
+const SHARED_BUFFERS_DIVISOR: u64 = 8;
 /// Lower and upper bounds of `shared_buffers`. PostgreSQL uses the memory only as needed.
 const SHARED_BUFFERS_MIB: (u64, u64) = (128, 512);
 
@@ -78,9 +78,9 @@ pub(super) fn start(data_dir: &Path) -> Result<RunningCluster, DatabaseError> {
     let installation = match version_of(&data)? {
         Some(needed) => choose(&installations, &needed, &data)?,
         None => {
-            let newest = &installations[0];
-            create_cluster(newest, &identity, &home, &data)?;
-            newest
+            let preferred = &installations[0];
+            create_cluster(preferred, &identity, &home, &data)?;
+            preferred
         }
     };
     identity.take_over(&data)?;
@@ -123,7 +123,7 @@ fn memory_mib() -> u64 {
 
 fn shared_buffers(memory_mib: u64) -> String {
     let (min, max) = SHARED_BUFFERS_MIB;
-    format!("{}MB", (memory_mib / SHARED_BUFFERS_PART).clamp(min, max))
+    format!("{}MB", (memory_mib / SHARED_BUFFERS_DIVISOR).clamp(min, max))
 }
 
 fn choose<'a>(

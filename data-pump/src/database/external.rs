@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use sqlx::Connection;
 
-use super::{Address, Database, DatabaseError, DatabaseSource, Running, explain, within};
+use super::{Address, Database, DatabaseError, DatabaseSource, ServerHandle, explain, within};
 
 /// The oldest supported major version of PostgreSQL.
 pub const SERVER_MAJOR_MIN: u32 = 13;
@@ -41,7 +41,7 @@ pub(super) async fn from_url(url: String) -> Result<Database, DatabaseError> {
         single_connection: false,
         durable: true,
         version,
-        running: Running::Elsewhere,
+        running: ServerHandle::External,
     })
 }
 

@@ -114,12 +114,12 @@ pub struct Database {
     pub durable: bool,
     /// The server's version, such as `15.18`. `None` if an external server was unreachable.
     pub version: Option<String>,
-    running: Running,
+    running: ServerHandle,
 }
 
 #[derive(Debug)]
-enum Running {
-    Elsewhere,
+enum ServerHandle {
+    External,
     Cluster(supervisor::Supervisor),
     #[cfg(feature = "embedded-postgres")]
     Embedded(Box<embedded::EmbeddedServer>),
@@ -133,15 +133,15 @@ impl Database {
     #[async_recursion]
     pub async fn stop(self) -> Result<(), DatabaseError> {
         match self.running {
-            Running::Elsewhere => Ok(()),
-            Running::Cluster(supervisor) => blocking(move || supervisor.stop()).await,
+            ServerHandle::External => Ok(()),
+            ServerHandle::Cluster(supervisor) => blocking(move || supervisor.stop()).await,
             #[cfg(feature = "embedded-postgres")]
-            Running::Embedded(server) => blocking(move || server.stop()).await,
+            ServerHandle::Embedded(server) => blocking(move || server.stop()).await,
         }
     }
 }
 
-/// The version of the newest PostgreSQL on this machine.
+/// The version of the PostgreSQL installation that a new private cluster would use.
 pub fn installed_version() -> Option<String> {
     Some(binaries::installed().into_iter().next()?.version)
 }
@@ -173,7 +173,7 @@ pub async fn find_or_start(options: DatabaseOptions) -> Result<Database, Databas
                     single_connection: false,
                     durable: true,
                     version: Some(started.version),
-                    running: Running::Cluster(started.supervisor),
+                    running: ServerHandle::Cluster(started.supervisor),
                 });
             }
             Err(DatabaseError::NotInstalled) if options.choice == DatabaseChoice::Automatic => {}
@@ -194,7 +194,7 @@ async fn embedded_database(options: DatabaseOptions) -> Result<Database, Databas
         single_connection: true,
         durable: false,
         version: Some(version),
-        running: Running::Embedded(Box::new(server)),
+        running: ServerHandle::Embedded(Box::new(server)),
     })
 }
 

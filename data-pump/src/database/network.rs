@@ -19,13 +19,13 @@ const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 pub(crate) const HOST: &str = "localhost";
 
 /// A running proxy on a local port.
-pub(crate) struct Network {
+pub(crate) struct TestProxy {
     port: u16,
-    swallowing: watch::Sender<()>,
+    blackhole: watch::Sender<()>,
 }
 
-impl Network {
-    pub(crate) async fn before(database: &TestDatabase, tls: Option<TlsAcceptor>) -> Self {
+impl TestProxy {
+    pub(crate) async fn start(database: &TestDatabase, tls: Option<TlsAcceptor>) -> Self {
         let (_, folder) = database
             .database
             .url
@@ -34,15 +34,15 @@ impl Network {
         let socket = Path::new(folder).join(".s.PGSQL.5432");
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let port = listener.local_addr().expect("bound").port();
-        let swallowing = watch::Sender::new(());
-        let swallowed = swallowing.clone();
+        let blackhole = watch::Sender::new(());
+        let blackhole_signal = blackhole.clone();
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                let swallowed = swallowed.subscribe();
-                tokio::spawn(serve(client, socket.clone(), tls.clone(), swallowed));
+                let blackhole_signal = blackhole_signal.subscribe();
+                tokio::spawn(serve(client, socket.clone(), tls.clone(), blackhole_signal));
             }
         });
-        Self { port, swallowing }
+        Self { port, blackhole }
     }
 
     pub(crate) fn url(&self, parameters: &str) -> String {
@@ -54,7 +54,7 @@ impl Network {
 
     /// Drops all further traffic on the open connections, without closing them.
     pub(crate) fn drop_traffic(&self) {
-        self.swallowing.send_replace(());
+        self.blackhole.send_replace(());
     }
 }
 
@@ -62,7 +62,7 @@ async fn serve(
     mut client: TcpStream,
     socket: PathBuf,
     tls: Option<TlsAcceptor>,
-    swallowed: watch::Receiver<()>,
+    blackhole_signal: watch::Receiver<()>,
 ) {
     let server = UnixStream::connect(socket).await.expect("the server runs");
     let mut first = [0; 8];
@@ -70,7 +70,7 @@ async fn serve(
         return;
     }
     if first != SSL_REQUEST {
-        return pass(client, server, &first, swallowed).await;
+        return forward(client, server, &first, blackhole_signal).await;
     }
     let answer: &[u8] = if tls.is_some() { b"S" } else { b"N" };
     client.write_all(answer).await.expect("the client waits");
@@ -78,23 +78,23 @@ async fn serve(
         // A client that does not trust the certificate aborts the handshake.
         Some(tls) => {
             if let Ok(client) = tls.accept(client).await {
-                pass(client, server, &[], swallowed).await;
+                forward(client, server, &[], blackhole_signal).await;
             }
         }
-        None => pass(client, server, &[], swallowed).await,
+        None => forward(client, server, &[], blackhole_signal).await,
     }
 }
 
-async fn pass(
+async fn forward(
     mut client: impl AsyncRead + AsyncWrite + Unpin,
     mut server: UnixStream,
     first: &[u8],
-    mut swallowed: watch::Receiver<()>,
+    mut blackhole_signal: watch::Receiver<()>,
 ) {
     server.write_all(first).await.expect("the server runs");
     tokio::select! {
         _ = copy_bidirectional(&mut client, &mut server) => {}
-        _ = swallowed.changed() => std::future::pending().await,
+        _ = blackhole_signal.changed() => std::future::pending().await,
     }
 }
 

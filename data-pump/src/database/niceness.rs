@@ -28,7 +28,7 @@ pub(super) struct Sessions {
 impl Sessions {
     /// Lowers the priority of the new children of `server`.
     pub(super) fn lower_priority(&mut self, server: i32) {
-        let own = read_group(server);
+        let server_group = read_group(server);
         let children: BTreeSet<i32> = children(server);
         self.lowered.retain(|pid| children.contains(pid));
         for pid in children {
@@ -40,7 +40,7 @@ impl Sessions {
             {
                 tracing::debug!(%error, "cannot lower the CPU priority of a database session");
             }
-            if read_group(pid).is_none_or(|group| renice_autogroup(pid, &group, own.as_ref())) {
+            if read_group(pid).is_none_or(|group| renice_autogroup(pid, &group, server_group.as_ref())) {
                 self.lowered.insert(pid);
             }
         }
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_kernels_line_is_understood() {
+    fn an_autogroup_line_is_parsed() {
         let group = parse("/autogroup-3566 nice 0\n").expect("a line as sched(7) has it");
         assert_eq!(
             (group.name.as_str(), group.niceness),

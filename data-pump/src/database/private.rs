@@ -19,7 +19,7 @@ pub struct PrivateServer {
 #[derive(Debug)]
 pub struct Hidden {
     socket: PathBuf,
-    aside: PathBuf,
+    hidden_path: PathBuf,
 }
 
 impl PrivateServer {
@@ -51,11 +51,11 @@ impl PrivateServer {
     /// # Errors
     /// [`DatabaseError::Io`] if the socket does not exist or cannot be renamed.
     pub fn hide(&self) -> Result<Hidden, DatabaseError> {
-        let aside = self.socket.with_extension("hidden");
-        fs::rename(&self.socket, &aside).map_err(DatabaseError::io("hide the server's socket"))?;
+        let hidden_path = self.socket.with_extension("hidden");
+        fs::rename(&self.socket, &hidden_path).map_err(DatabaseError::io("hide the server's socket"))?;
         Ok(Hidden {
             socket: self.socket.clone(),
-            aside,
+            hidden_path,
         })
     }
 }
@@ -64,7 +64,7 @@ impl Drop for Hidden {
     fn drop(&mut self) {
         // If the server has restarted, it has created a new socket, which is kept.
         if !self.socket.exists()
-            && let Err(error) = fs::rename(&self.aside, &self.socket)
+            && let Err(error) = fs::rename(&self.hidden_path, &self.socket)
         {
             tracing::warn!(%error, "the database's socket could not be restored");
         }

@@ -34,9 +34,9 @@ kill $watcher 2>/dev/null; exit $status"#;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Identity {
     /// The current user, who is not root.
-    Own,
+    CurrentUser,
     /// An unprivileged user.
-    Other { uid: u32, gid: u32 },
+    Unprivileged { uid: u32, gid: u32 },
     /// An unprivileged user in a user namespace that maps it to the current user.
     Namespace { uid: u32, gid: u32 },
 }
@@ -54,7 +54,7 @@ impl Identity {
     /// current user.
     pub(super) fn choose(folders: &[&Path]) -> Result<Self, DatabaseError> {
         if !Uid::effective().is_root() {
-            return Ok(Self::Own);
+            return Ok(Self::CurrentUser);
         }
         let user = UNPRIVILEGED_USERS
             .iter()
@@ -68,7 +68,7 @@ impl Identity {
             return Err(unreachable("nobody"));
         };
         let (uid, gid) = (user.uid.as_raw(), user.gid.as_raw());
-        let other = Self::Other { uid, gid };
+        let other = Self::Unprivileged { uid, gid };
         let as_other = folders.iter().all(|folder| {
             ensure_owner(folder, user.uid, user.gid).is_ok() && other.can_write_to(folder)
         });
@@ -89,8 +89,8 @@ impl Identity {
     /// Recursively makes this identity the owner of `folder`, if the cluster last ran under another identity.
     pub(super) fn take_over(&self, folder: &Path) -> Result<(), DatabaseError> {
         let (uid, gid) = match self {
-            Self::Own => return Ok(()),
-            Self::Other { uid, gid } => (Uid::from_raw(*uid), Gid::from_raw(*gid)),
+            Self::CurrentUser => return Ok(()),
+            Self::Unprivileged { uid, gid } => (Uid::from_raw(*uid), Gid::from_raw(*gid)),
             Self::Namespace { .. } => (Uid::from_raw(0), Gid::from_raw(0)),
         };
         let io = || DatabaseError::io(format!("give {} to its user", folder.display()));
@@ -109,31 +109,31 @@ impl Identity {
     /// A command that runs `program` under this identity. The caller adds the arguments.
     pub(super) fn command(&self, program: &Path, lifetime: ChildLifetime) -> Command {
         let has_setpriv = is_on_path("setpriv");
-        let mut words: Vec<String> = Vec::new();
+        let mut argv: Vec<String> = Vec::new();
         if let Self::Namespace { uid, gid } = self {
-            words.extend(["unshare".to_owned(), "--user".to_owned()]);
-            words.push(format!("--map-user={uid}"));
-            words.push(format!("--map-group={gid}"));
+            argv.extend(["unshare".to_owned(), "--user".to_owned()]);
+            argv.push(format!("--map-user={uid}"));
+            argv.push(format!("--map-group={gid}"));
         }
         if has_setpriv {
             let mut setpriv = Vec::new();
             if lifetime == ChildLifetime::EndsWithThread {
                 setpriv.extend(["--pdeathsig", "INT"].map(str::to_owned));
             }
-            if let Self::Other { uid, gid } = self {
+            if let Self::Unprivileged { uid, gid } = self {
                 setpriv.push(format!("--reuid={uid}"));
                 setpriv.push(format!("--regid={gid}"));
                 setpriv.push("--clear-groups".to_owned());
             }
             if !setpriv.is_empty() {
-                words.push("setpriv".to_owned());
-                words.extend(setpriv);
-                words.push("--".to_owned());
+                argv.push("setpriv".to_owned());
+                argv.extend(setpriv);
+                argv.push("--".to_owned());
             }
         } else if lifetime == ChildLifetime::EndsWithThread {
-            words.extend(["sh", "-c", PIPE_WATCHER, "sh"].map(str::to_owned));
+            argv.extend(["sh", "-c", PIPE_WATCHER, "sh"].map(str::to_owned));
         }
-        let mut command = match words.split_first() {
+        let mut command = match argv.split_first() {
             Some((first, rest)) => {
                 let mut command = Command::new(first);
                 command.args(rest).arg(program);
@@ -141,7 +141,7 @@ impl Identity {
             }
             None => Command::new(program),
         };
-        if let (Self::Other { uid, gid }, false) = (self, has_setpriv) {
+        if let (Self::Unprivileged { uid, gid }, false) = (self, has_setpriv) {
             command.uid(*uid).gid(*gid);
         }
         if lifetime == ChildLifetime::EndsWithThread && !has_setpriv {

@@ -50,12 +50,12 @@ pub(crate) fn classify(error: &sqlx::Error) -> ErrorAction {
 }
 
 fn classify_code(code: &str) -> ErrorAction {
-    let is_of = |classes: &[&str]| classes.iter().any(|class| code.starts_with(class));
+    let is_in = |classes: &[&str]| classes.iter().any(|class| code.starts_with(class));
     if OTHER_SESSION.contains(&code) {
         ErrorAction::Retry
-    } else if is_of(&DATA_CLASSES) {
+    } else if is_in(&DATA_CLASSES) {
         ErrorAction::DeadLetter
-    } else if is_of(&SCHEMA_CLASSES) {
+    } else if is_in(&SCHEMA_CLASSES) {
         ErrorAction::Stop
     } else {
         ErrorAction::Retry
@@ -67,8 +67,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_class_has_its_verdict() {
-        for (verdict, codes) in [
+    fn each_sqlstate_class_maps_to_its_action() {
+        for (action, codes) in [
             // Out of range, NUL in JSON, bad text; unique, check, not null; view check; size; RAISE.
             (
                 ErrorAction::DeadLetter,
@@ -92,7 +92,7 @@ mod tests {
             ),
         ] {
             for code in codes {
-                assert_eq!(classify_code(code), verdict, "{code}");
+                assert_eq!(classify_code(code), action, "{code}");
             }
         }
         assert_eq!(classify(&sqlx::Error::PoolTimedOut), ErrorAction::Retry);

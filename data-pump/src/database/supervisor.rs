@@ -330,7 +330,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn readiness_is_believed_only_of_the_server_that_was_started() {
+    fn a_stale_pid_file_does_not_signal_readiness() {
         let folder = tempfile::tempdir().expect("folder");
         let record = |pid: u32, word: &str| {
             let text = format!("{pid}\n/d\n1\n5432\n/s\n\n123 456\n{word}   \n");
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pid_that_another_program_has_reused_is_disowned() {
+    fn a_pid_that_another_program_has_reused_is_invalidated() {
         let folder = tempfile::tempdir().expect("folder");
         let path = folder.path().join("postmaster.pid");
         fs::write(&path, format!("{}\n/d\nrest\n", std::process::id())).expect("written");

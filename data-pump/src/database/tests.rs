@@ -6,7 +6,7 @@ use sqlx::{AssertSqlSafe, PgConnection};
 
 use super::access::AccessError;
 use super::address::Address;
-use super::network::{HOST, Network, create_test_ca};
+use super::network::{HOST, TestProxy, create_test_ca};
 use super::timeouts::within;
 use crate::pump::tests::fixtures::TestDatabase;
 
@@ -24,7 +24,7 @@ async fn tls_is_used_as_the_url_requires() {
         return;
     };
     let (authority, tls) = create_test_ca(database.folder.path());
-    let encrypted = Network::before(&database, Some(tls)).await;
+    let encrypted = TestProxy::start(&database, Some(tls)).await;
     let file = format!("sslrootcert={}", authority.display());
     for parameters in [
         String::new(),
@@ -46,7 +46,7 @@ async fn tls_is_used_as_the_url_requires() {
     let no_file = encrypted.url("?sslmode=verify-full&sslrootcert=/nowhere.pem");
     assert_eq!(access_error(&no_file).await, untrusted);
 
-    let plain = Network::before(&database, None).await;
+    let plain = TestProxy::start(&database, None).await;
     assert_eq!(
         access_error(&plain.url("?sslmode=require")).await,
         Some(AccessError::NoTls)
@@ -119,7 +119,7 @@ async fn of_several_servers_the_one_that_takes_writes_is_found() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
-    let network = Network::before(&database, None).await;
+    let network = TestProxy::start(&database, None).await;
     // Nothing listens at port 1.
     let url = network.url("").replace('@', "@localhost:1,");
     let address = Address::parse(&url).expect("an address");
@@ -131,7 +131,7 @@ async fn a_query_that_the_network_drops_times_out() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
-    let network = Network::before(&database, None).await;
+    let network = TestProxy::start(&database, None).await;
     let mut connection = connect(&network.url("")).await.expect("answers");
     network.drop_traffic();
     let asked = sqlx::query("SELECT 1").execute(&mut connection);

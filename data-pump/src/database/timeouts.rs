@@ -23,8 +23,8 @@ pub(crate) async fn within<T, E: From<sqlx::Error>>(
     request: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
     match tokio::time::timeout(wait, request).await {
-        Ok(answer) => answer,
-        Err(_) => Err(sqlx::Error::from(UnsuitableServer::Silent { wait }).into()),
+        Ok(response) => response,
+        Err(_) => Err(sqlx::Error::from(UnsuitableServer::TimedOut { wait }).into()),
     }
 }
 
@@ -48,14 +48,14 @@ pub(crate) async fn wait_for_outage(address: &Address, session: Option<i32>) -> 
 
 async fn probe(address: &Address, session: Option<i32>) -> Result<(), sqlx::Error> {
     let mut connection: PgConnection = address.connect("spacegrid-look").await?;
-    let is_there: bool = sqlx::query_scalar(
+    let session_exists: bool = sqlx::query_scalar(
         "SELECT $1::integer IS NULL OR EXISTS (SELECT FROM pg_stat_activity WHERE pid = $1)",
     )
     .bind(session)
     .fetch_one(&mut connection)
     .await?;
     connection.close().await?;
-    match is_there {
+    match session_exists {
         true => Ok(()),
         false => Err(sqlx::Error::Io(
             std::io::ErrorKind::ConnectionAborted.into(),

@@ -19,7 +19,7 @@ pub(super) struct Writeback {
 }
 
 impl Writeback {
-    /// A failure only leaves the writing to the kernel's own schedule.
+    /// Starts the writeback of files that have grown. A failure only leaves the writing to the kernel's own schedule.
     pub(super) fn advance(&mut self, data: &Path) {
         if self
             .scanned_at
@@ -60,7 +60,7 @@ fn entries(directory: PathBuf) -> impl Iterator<Item = DirEntry> {
     fs::read_dir(directory).into_iter().flatten().flatten()
 }
 
-/// This advice starts the write of dirty pages. A sync would also consume a write error that the server has to see.
+/// `POSIX_FADV_DONTNEED` starts the write of dirty pages. A sync would also consume a write error that the server has to see.
 #[cfg(target_os = "linux")]
 fn start_writing(path: &Path, offset: u64) -> std::io::Result<()> {
     use rustix::fs::{Advice, fadvise};

@@ -14,7 +14,7 @@ use uuid::Uuid;
 use super::values::{Millis, count};
 
 /// The approximate size of each message of a `COPY`.
-const PIECE_BYTES: usize = 128 << 10;
+const COPY_CHUNK_BYTES: usize = 128 << 10;
 /// The signature, no flags and no header extension.
 const COPY_HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
 const COPY_TRAILER: i16 = -1;
@@ -161,7 +161,7 @@ pub(super) async fn copy(
         for (column, fields) in columns.iter().zip(&mut unsent) {
             move_field(fields, column.is_json, &mut out);
         }
-        if out.len() >= PIECE_BYTES {
+        if out.len() >= COPY_CHUNK_BYTES {
             copy.send(out.as_slice()).await?;
             out.clear();
         }

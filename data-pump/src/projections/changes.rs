@@ -21,14 +21,14 @@ pub struct ChangeRow {
 impl ChangeRow {
     #[inline]
     pub fn new(
-        placed: &LoggedChange<'_>,
+        logged: &LoggedChange<'_>,
         (kind, entity): (&'static str, Uuid),
         payload: String,
     ) -> Self {
         Self {
-            log_index: version(placed),
-            seq: int(placed.seq),
-            at: millis(placed.at),
+            log_index: version(logged),
+            seq: int(logged.seq),
+            at: millis(logged.at),
             kind,
             entity,
             payload,

@@ -24,7 +24,7 @@ const COPY_ROWS_MIN: usize = 64;
 /// How an insert treats rows that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InsertMode {
-    /// An existing row is an error, which saves an index lookup per row and allows `COPY`. So is, with `COPY`, a column whose type
+    /// An existing row is an error, which saves an index lookup per row and allows `COPY`. `COPY` also fails if a column's type
     /// differs from its Rust type. After an error, retry with [`Self::Tolerant`].
     Fast,
     /// Existing rows are left unchanged.
@@ -147,7 +147,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     pub fn insert(self, table: &str, mode: InsertMode) -> Statement {
         match mode {
             InsertMode::Replace => self.replace(table, ""),
-            InsertMode::Tolerant => self.insert_or(table, "ON CONFLICT DO NOTHING"),
+            InsertMode::Tolerant => self.insert_with_conflict_clause(table, "ON CONFLICT DO NOTHING"),
             InsertMode::Fast if self.suits_copy() => {
                 let names = list(self.arrays.iter().map(|array| array.name), ", ");
                 let check = type_check(&self.arrays);
@@ -157,7 +157,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
                     is_copy: true,
                 }
             }
-            InsertMode::Fast => self.insert_or(table, ""),
+            InsertMode::Fast => self.insert_with_conflict_clause(table, ""),
         }
     }
 
@@ -171,13 +171,13 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     pub fn replace(self, table: &str, condition: &str) -> Statement {
         let keys = list(self.keys(), ", ");
         let set = self.assignments(|column| Some(format!("EXCLUDED.{}", column.name)));
-        self.insert_or(
+        self.insert_with_conflict_clause(
             table,
             &format!("ON CONFLICT ({keys}) DO UPDATE SET {set} {condition}"),
         )
     }
 
-    fn insert_or(self, table: &str, conflict: &str) -> Statement {
+    fn insert_with_conflict_clause(self, table: &str, conflict: &str) -> Statement {
         let given = self.columns.iter().filter(|column| column.value.is_some());
         let names = list(given.clone().map(|column| column.name), ", ");
         let values = list(given.filter_map(|column| column.value.as_deref()), ", ");
@@ -188,11 +188,11 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
 
     /// Updates the rows, except those with a later `version`.
     pub fn update(self, table: &str) -> Statement {
-        let found = list(self.keys().map(|key| format!("t.{key} = u.{key}")), " AND ");
+        let key_condition = list(self.keys().map(|key| format!("t.{key} = u.{key}")), " AND ");
         let set = self.assignments(|column| column.value.clone());
         self.within(|rows| {
             format!(
-                "UPDATE {table} t SET {set} FROM {rows} WHERE {found} AND t.version <= u.version"
+                "UPDATE {table} t SET {set} FROM {rows} WHERE {key_condition} AND t.version <= u.version"
             )
         })
     }
@@ -233,8 +233,8 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 }
 
-fn list<T: std::borrow::Borrow<str>>(parts: impl Iterator<Item = T>, between: &str) -> String {
-    parts.collect::<Vec<_>>().join(between)
+fn list<T: std::borrow::Borrow<str>>(parts: impl Iterator<Item = T>, separator: &str) -> String {
+    parts.collect::<Vec<_>>().join(separator)
 }
 
 /// A clause that accepts every row, but fails to parse (42883) if a column has another type: only arrays of one type are comparable.
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_depends_on_no_row_and_without_rows_there_is_none() {
+    fn the_sql_is_independent_of_the_rows_and_absent_without_rows() {
         let (one, two) = ([(1, None)], [(2, Some(5)), (3, None)]);
         assert_eq!(text(&one, None), text(&two, None));
         assert_eq!(text(&[], None), None);

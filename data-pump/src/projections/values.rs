@@ -39,8 +39,8 @@ pub fn placed<'a>(
 }
 
 #[inline]
-pub fn version(placed: &LoggedChange<'_>) -> i64 {
-    i64::try_from(placed.log_index).unwrap_or(i64::MAX)
+pub fn version(logged: &LoggedChange<'_>) -> i64 {
+    i64::try_from(logged.log_index).unwrap_or(i64::MAX)
 }
 
 #[inline]

@@ -14,7 +14,7 @@ const PERIOD_MS_MAX: u64 = 1_000;
 /// A partition is busy once it has had this rate of changes for `BUSY_AFTER`.
 const BUSY_CHANGES_PER_S: f64 = 16.0;
 const BUSY_AFTER: Duration = Duration::from_secs(2);
-/// A rush is recognised sooner, after this many changes. Small transactions would take processor time from its first buyers.
+/// In a load spike, a partition is busy sooner: after this many changes. Small transactions would take CPU time from commands.
 const BUSY_AFTER_CHANGES: f64 = 1_000.0;
 
 pub(super) struct Batching {

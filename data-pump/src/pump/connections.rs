@@ -69,7 +69,7 @@ pub struct Lease<'a> {
     // Drop order matters: the connection must close before its permit is released.
     open: OpenConnection,
     permit: SemaphorePermit<'a>,
-    owner: &'a Connections,
+    pool: &'a Connections,
 }
 
 impl Connections {
@@ -113,7 +113,7 @@ impl Connections {
                 None => self.open().await?,
             },
             permit,
-            owner: self,
+            pool: self,
         })
     }
 
@@ -197,17 +197,17 @@ impl Drop for WaiterGuard<'_> {
 impl Lease<'_> {
     /// Releases a connection that the next writer can reuse.
     pub async fn release(self) {
-        let (mut open, owner) = (self.open, self.owner);
-        let is_wanted = owner.waiting.load(Ordering::Relaxed) > 0;
-        let stays = match owner.is_single {
-            true => is_wanted && open.opened_at.elapsed() < ROUND_MAX,
-            false => !owner.permits.is_closed(),
+        let (mut open, pool) = (self.open, self.pool);
+        let has_waiters = pool.waiting.load(Ordering::Relaxed) > 0;
+        let keep_open = match pool.is_single {
+            true => has_waiters && open.opened_at.elapsed() < ROUND_MAX,
+            false => !pool.permits.is_closed(),
         };
-        if stays {
+        if keep_open {
             // The driver would keep the buffers of its largest statement.
             open.connection.shrink_buffers();
             open.used_at = Instant::now();
-            owner.idle().push(open);
+            pool.idle().push(open);
         } else {
             close_gracefully(open).await;
         }
@@ -226,7 +226,7 @@ impl Lease<'_> {
     /// Closes a failed connection and all idle ones. They probably share the cause, such as a failover that left their server
     /// read-only.
     pub(super) fn discard(self) {
-        self.owner.idle().clear();
+        self.pool.idle().clear();
     }
 }
 

@@ -193,7 +193,7 @@ impl PumpOperator {
     #[async_recursion]
     pub async fn refill(&mut self, partitions: &[u32]) -> Result<Vec<i32>, OperatorError> {
         let partitions: Vec<i32> = partitions.iter().copied().map(partition_number).collect();
-        let mut asked: Vec<i32> = sqlx::query_scalar(
+        let mut requested: Vec<i32> = sqlx::query_scalar(
             "UPDATE pump_checkpoint SET refill_asked_at = now(), refill_done = 0, refill_total = 0
              WHERE partition = ANY($1) AND refill_asked_at IS NULL
              RETURNING partition",
@@ -201,7 +201,7 @@ impl PumpOperator {
         .bind(partitions)
         .fetch_all(&mut self.connection)
         .await?;
-        asked.sort_unstable();
-        Ok(asked)
+        requested.sort_unstable();
+        Ok(requested)
     }
 }

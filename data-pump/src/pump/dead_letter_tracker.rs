@@ -56,7 +56,7 @@ impl DeadLetterTracker {
     ) -> Result<(), sqlx::Error> {
         self.outcome.dead_lettered_in_all = dead_lettered;
         if dead_lettered > 0 && !changes.is_empty() {
-            let wanted: BTreeSet<Uuid> = changes.iter().map(|placed| self.entity(placed)).collect();
+            let wanted: BTreeSet<Uuid> = changes.iter().map(|logged| self.entity(logged)).collect();
             let found: Vec<Uuid> = sqlx::query_scalar(
                 "SELECT DISTINCT entity FROM dead_letter
                  WHERE partition = $1 AND entity = ANY($2) AND reason IN ('rejected', 'behind')",
@@ -70,8 +70,8 @@ impl DeadLetterTracker {
         Ok(())
     }
 
-    fn entity(&self, placed: &LoggedChange<'_>) -> Uuid {
-        self.application.kind_and_entity(placed.change).1
+    fn entity(&self, logged: &LoggedChange<'_>) -> Uuid {
+        self.application.kind_and_entity(logged.change).1
     }
 
     /// Splits changes into writable ones and those blocked by a dead-lettered change. Both lists keep log order.
@@ -85,7 +85,7 @@ impl DeadLetterTracker {
         changes
             .iter()
             .copied()
-            .partition(|placed| !self.entities.contains(&self.entity(placed)))
+            .partition(|logged| !self.entities.contains(&self.entity(logged)))
     }
 
     /// Dead-letters a change that the database rejected, and blocks its entity's later changes.
@@ -123,7 +123,7 @@ impl DeadLetterTracker {
         Ok(())
     }
 
-    /// Adds the row counts, and dead-letters changes with conflicts, under the released name of that reason.
+    /// Adds the row counts, and dead-letters changes with conflicts. The stored reason of any conflict is `seat_sold_twice`.
     pub(super) async fn add_applied(
         &mut self,
         connection: &mut PgConnection,
@@ -134,15 +134,15 @@ impl DeadLetterTracker {
         self.outcome.missing += applied.missing;
         let mut conflicts = applied.conflicts.iter().peekable();
         while let Some(first) = conflicts.next() {
-            let place = (first.log_index, first.seq);
+            let position = (first.log_index, first.seq);
             let mut text = first.description.clone();
-            while let Some(next) = conflicts.next_if(|next| (next.log_index, next.seq) == place) {
+            while let Some(next) = conflicts.next_if(|next| (next.log_index, next.seq) == position) {
                 text.push_str("; ");
                 text.push_str(&next.description);
             }
             let change = changes.iter().find(|change| {
                 (log_index(change.log_index), i64::from(change.seq))
-                    == (place.0, i64::from(place.1))
+                    == (position.0, i64::from(position.1))
             });
             if let Some(change) = change {
                 let cause = DeadLetterCause {

@@ -48,7 +48,7 @@ impl FromStr for ChangePosition {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let mut parts = text.split(':');
-        let place = (|| {
+        let position = (|| {
             let partition = parts.next()?.parse().ok()?;
             let log_index = parts.next()?.parse().ok()?;
             let seq = parts.next()?.parse().ok()?;
@@ -58,7 +58,7 @@ impl FromStr for ChangePosition {
                 seq,
             })
         })();
-        place.ok_or_else(|| format!("{text} is not the position of a change, such as 3:1201:0"))
+        position.ok_or_else(|| format!("{text} is not the position of a change, such as 3:1201:0"))
     }
 }
 
@@ -159,7 +159,7 @@ impl PumpOperator {
     #[async_recursion]
     pub async fn dead_lettered_at(
         &mut self,
-        place: ChangePosition,
+        position: ChangePosition,
     ) -> Result<DeadLetteredChange, OperatorError> {
         let found = sqlx::query_as(
             "SELECT partition, log_index, seq, (extract(epoch FROM at) * 1000)::bigint AS at_ms, kind,
@@ -168,9 +168,9 @@ impl PumpOperator {
                     (extract(epoch FROM tried_at) * 1000)::bigint AS tried_at_ms, payload
              FROM dead_letter WHERE partition = $1 AND log_index = $2 AND seq = $3",
         )
-        .bind(partition_number(place.partition))
-        .bind(log_index(place.log_index))
-        .bind(i64::from(place.seq))
+        .bind(partition_number(position.partition))
+        .bind(log_index(position.log_index))
+        .bind(i64::from(position.seq))
         .fetch_optional(&mut self.connection)
         .await?;
         found.ok_or(OperatorError::NotDeadLettered)
@@ -247,7 +247,7 @@ impl PumpOperator {
                 .await?
                 .is_err()
         {
-            outcome = one_by_one(application, &mut transaction, partition, &queued).await?;
+            outcome = retry_one_by_one(application, &mut transaction, partition, &queued).await?;
         }
         recount(&mut transaction, partition).await?;
         transaction.commit().await?;
@@ -259,12 +259,12 @@ impl PumpOperator {
     #[async_recursion]
     pub async fn drop_dead_letters(
         &mut self,
-        what: DropTarget,
+        target: DropTarget,
         by: &str,
         reason: &str,
     ) -> Result<u64, OperatorError> {
-        let partitions: Vec<i32> = match what {
-            DropTarget::Change(place) => vec![partition_number(place.partition)],
+        let partitions: Vec<i32> = match target {
+            DropTarget::Change(position) => vec![partition_number(position.partition)],
             DropTarget::Entity(entity) => sqlx::query_scalar(
                 "SELECT DISTINCT partition FROM dead_letter WHERE entity = $1 ORDER BY partition",
             )
@@ -276,8 +276,8 @@ impl PumpOperator {
         for partition in partitions {
             let mut transaction = self.connection.begin().await?;
             lock(&mut transaction, partition).await?;
-            let (entity, place) = match what {
-                DropTarget::Change(place) => (None, Some(place)),
+            let (entity, position) = match target {
+                DropTarget::Change(position) => (None, Some(position)),
                 DropTarget::Entity(entity) => (Some(entity), None),
             };
             let moved = sqlx::query(
@@ -294,8 +294,8 @@ impl PumpOperator {
             )
             .bind(partition)
             .bind(entity)
-            .bind(place.map(|place| log_index(place.log_index)))
-            .bind(place.map(|place| i64::from(place.seq)))
+            .bind(position.map(|position| log_index(position.log_index)))
+            .bind(position.map(|position| i64::from(position.seq)))
             .bind(by)
             .bind(reason)
             .execute(&mut *transaction)
@@ -422,7 +422,7 @@ async fn write(
 }
 
 /// Writes dead-lettered changes one at a time. Stops at the first rejection and records it.
-async fn one_by_one(
+async fn retry_one_by_one(
     application: &'static dyn Application,
     transaction: &mut PgTransaction<'_>,
     partition: i32,
@@ -461,14 +461,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_read_and_written() {
-        let place = ChangePosition {
+    fn positions_are_parsed_and_formatted() {
+        let position = ChangePosition {
             partition: 3,
             log_index: 1_201,
             seq: 0,
         };
-        assert_eq!("3:1201:0".parse(), Ok(place));
-        assert_eq!(place.to_string(), "3:1201:0");
+        assert_eq!("3:1201:0".parse(), Ok(position));
+        assert_eq!(position.to_string(), "3:1201:0");
         for wrong in ["", "3", "3:1", "3:1:0:0", "a:1:0", "3:-1:0"] {
             assert!(wrong.parse::<ChangePosition>().is_err(), "{wrong}");
         }

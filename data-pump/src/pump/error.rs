@@ -66,7 +66,7 @@ pub enum WriteError {
         "the database rejects rows from the grid's memory: {source} (SQLSTATE {sqlstate}); filling its tables \
          goes on by itself once that is put right"
     )]
-    FillRefused {
+    RefillRejected {
         sqlstate: String,
         source: sqlx::Error,
     },
@@ -84,7 +84,7 @@ impl WriteError {
             Self::ForeignGrid { .. }
                 | Self::Schema { .. }
                 | Self::TooManyDeadLetters { .. }
-                | Self::FillRefused { .. }
+                | Self::RefillRejected { .. }
         )
     }
 
@@ -150,5 +150,5 @@ pub(super) enum SessionEnd {
     Stopped,
     NotLeader,
     Resumed,
-    Filled,
+    Refilled,
 }

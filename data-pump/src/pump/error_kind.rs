@@ -30,7 +30,7 @@ pub enum WriterErrorKind {
     Passing,
 }
 
-fn of_sqlx(error: &sqlx::Error) -> WriterErrorKind {
+fn classify_driver_error(error: &sqlx::Error) -> WriterErrorKind {
     if AccessError::of(error).is_some() {
         return WriterErrorKind::DatabaseRefuses;
     }
@@ -71,13 +71,13 @@ impl WriterErrorKind {
             WriterFailure::Write(WriteError::Database(error))
             | WriterFailure::Schema(
                 SchemaError::Database(error) | SchemaError::Unfinished(error, _),
-            ) => of_sqlx(error),
+            ) => classify_driver_error(error),
             WriterFailure::Write(WriteError::NoConnection { .. }) | WriterFailure::TimedOut => {
                 Self::DatabaseUnreachable
             }
             WriterFailure::Write(WriteError::ForeignGrid { .. })
             | WriterFailure::Schema(SchemaError::OtherKind { .. }) => Self::ForeignDatabase,
-            WriterFailure::Write(WriteError::FillRefused { .. }) => Self::DatabaseRefuses,
+            WriterFailure::Write(WriteError::RefillRejected { .. }) => Self::DatabaseRefuses,
             WriterFailure::Schema(SchemaError::Migration(_) | SchemaError::TooOld { .. }) => {
                 Self::DatabaseRefuses
             }

@@ -7,7 +7,7 @@ use grid::jobs::Job;
 
 use super::shared::PumpContext;
 
-/// The doctor's findings that explain the failure of a job that needs the database and the grid.
+/// Codes of the `grid doctor` findings that explain the failure of a job that needs the database and the grid.
 pub const DATABASE_FINDINGS: &[&str] = &[
     "database_stopped",
     "database_not_given",

@@ -86,10 +86,10 @@ const MARK_WAIT: Duration = Duration::from_secs(2);
 /// How often the lag is published.
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
 
-static LAG: JobSpec =
+static LAG_JOB: JobSpec =
     JobSpec::internal("sql_lag", "measures the database's lag").every(LAG_INTERVAL);
-/// The sender retries a deposit that is not stored, and reports the failure.
-static DEPOSITS: JobSpec =
+/// Stores the uploads of standalone gateways. The gateway, not this job, reports and retries a failed upload.
+static GATEWAY_UPLOADS_JOB: JobSpec =
     JobSpec::internal("deposits", "receives the records of standalone gateways");
 
 /// The configuration for [`Pump::start`].
@@ -136,7 +136,7 @@ pub struct Pump {
     shared: Arc<PumpContext>,
     stop: watch::Sender<bool>,
     writers: JoinSet<()>,
-    reporter: JoinHandle<()>,
+    lag_publisher: JoinHandle<()>,
     statuses: Statuses,
     thread: PumpThread,
 }
@@ -195,12 +195,12 @@ impl Pump {
         let tasks = options
             .start_tasks
             .map(|start| start(context(), options.copies_directory, &mut all));
-        let deposits = options.client.deposits();
+        let uploads = options.client.deposits();
         all.extend([
             jobs.run(&months::JOB, |job| months::run(context(), job)),
             jobs.run(&view_keeper::JOB, |job| view_keeper::run(context(), job)),
-            jobs.run(&DEPOSITS, |_| {
-                service_stats::deposits::store_deposits(context(), tasks.clone(), deposits)
+            jobs.run(&GATEWAY_UPLOADS_JOB, |_| {
+                service_stats::deposits::store_uploads(context(), tasks.clone(), uploads)
             }),
             jobs.run(&snapshot_archiver::JOB, |job| {
                 snapshot_archiver::run(context(), job)
@@ -211,14 +211,14 @@ impl Pump {
             client: options.client,
             writers: Arc::new(receivers),
         };
-        let reporter = jobs.start(&LAG, |job| publish_lag(statuses.clone(), writer_jobs, job));
+        let lag_publisher = jobs.start(&LAG_JOB, |job| publish_lag(statuses.clone(), writer_jobs, job));
         drop(entered);
         let mut pump = Self {
             tasks,
             shared,
             stop,
             writers: JoinSet::new(),
-            reporter,
+            lag_publisher,
             statuses,
             thread,
         };
@@ -272,7 +272,7 @@ impl Pump {
     }
 
     /// Takes a few seconds at most to send this node's copies of archived entities to the nodes that now hold their partitions. Call
-    /// this before a drained node stops or is removed. Returns whether each is on a majority of them; a further call continues.
+    /// this before a drained node stops or is removed. Returns whether a majority of those nodes has each copy; if not, call again.
     #[async_recursion]
     pub async fn hand_over(&self) -> bool {
         match &self.tasks {
@@ -290,7 +290,7 @@ impl Pump {
     /// Gives the writers a few seconds to flush pending changes. Call [`Drained::mark`] on the result once the node has stopped.
     #[async_recursion]
     pub async fn drain(mut self) -> Drained {
-        self.reporter.abort();
+        self.lag_publisher.abort();
         self.stop.send_replace(true);
         let finish = async { while self.writers.join_next().await.is_some() {} };
         if tokio::time::timeout(SHUTDOWN_WAIT, finish).await.is_err() {
@@ -387,7 +387,7 @@ async fn publish_lag(statuses: Statuses, writers: Vec<Job>, job: Job) {
     }
 }
 
-/// Reads the keys in these files. An unreadable key is logged and skipped, so that old packs cannot stop the pump.
+/// Reads the keys in these files. An unreadable key is logged and skipped, so that old archives cannot stop the pump.
 fn read_earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
     let read = |file: &PathBuf| {
         let text = std::fs::read_to_string(file).map_err(|error| error.to_string());

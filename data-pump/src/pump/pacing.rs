@@ -7,7 +7,7 @@
 //! ```text
 //!   0 ─────────────────── BACKLOG_MIN ───────────────── BACKLOG_MAX ──────────►
 //!     full speed: keeps up           backlog: rests get             full speed
-//!     with the sale                  shorter and shorter
+//!     with the log                   shorter and shorter
 //! ```
 //!
 //! A backlog would keep a CPU busy for minutes. A writer with a backlog therefore uses short transactions and rests whenever
@@ -30,7 +30,7 @@ const ACTIVE_COMMAND_DELAY: Duration = Duration::from_millis(3);
 /// A node's writers stop reading ahead when they buffer this many changes in total. A change takes about 200 bytes.
 pub(super) const BUFFERED_CHANGES_MAX: usize = 250_000;
 /// The lag from which a writer has a backlog. A failover or a large new event must stay below it, because a resting writer
-/// cannot catch up with a fast sale.
+/// cannot catch up with a busy on-sale.
 const BACKLOG_MIN: Duration = Duration::from_secs(15);
 /// The approximate number of changes per transaction during a backlog.
 const BACKLOG_CHANGES_MAX: usize = 2_000;
@@ -110,12 +110,12 @@ pub(super) struct Latencies {
 }
 
 impl Latencies {
-    fn indicate_clients(self) -> bool {
+    fn indicate_active_clients(self) -> bool {
         self.entries >= ACTIVE_COMMIT_DELAY || self.commands >= ACTIVE_COMMAND_DELAY
     }
 
     pub(super) fn should_throttle(self, behind: Duration) -> bool {
-        is_backlog(behind) && self.indicate_clients()
+        is_backlog(behind) && self.indicate_active_clients()
     }
 
     /// The most changes per transaction for a writer with this lag. `usual` is the limit without throttling.
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_backlog_beside_a_sale_is_written_in_short_transactions() {
+    fn only_a_backlog_with_active_clients_is_written_in_short_transactions() {
         let changes = |entries_ms, behind_s| {
             entries_take(entries_ms).transaction_changes(Duration::from_secs(behind_s), 10_000)
         };

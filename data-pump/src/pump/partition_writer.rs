@@ -145,7 +145,7 @@ impl PartitionWriter {
                     backoff.reset();
                     continue;
                 }
-                Ok(SessionEnd::Filled) => {
+                Ok(SessionEnd::Refilled) => {
                     tracing::info!(partition = self.partition.0, "the tables are filled");
                     backoff.reset();
                     continue;
@@ -460,7 +460,7 @@ impl PartitionWriter {
             let (written, read) = read_while(write, reader, &mut ahead, ahead_max).await;
             let written = end_lease(lease, written).await?;
             let took = started.elapsed();
-            if changes.iter().any(|placed| affects_views(placed.change)) {
+            if changes.iter().any(|logged| affects_views(logged.change)) {
                 shared.units_changed.notify_one();
             }
             self.confirmed_index = Some(position.applied_index);

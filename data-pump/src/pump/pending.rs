@@ -35,7 +35,7 @@ impl Pending {
     }
 
     /// Discards the entries after `upto_index`.
-    pub(super) fn cut(&mut self, upto_index: u64) {
+    pub(super) fn truncate(&mut self, upto_index: u64) {
         let slices = std::mem::take(&mut self.slices);
         self.upto_index = self.upto_index.min(upto_index);
         self.changes = 0;
@@ -144,50 +144,50 @@ mod tests {
         }
     }
 
-    fn cut(pending: &Pending, applied_index: u64, max: usize) -> Vec<(Vec<u64>, u64)> {
+    fn split(pending: &Pending, applied_index: u64, max: usize) -> Vec<(Vec<u64>, u64)> {
         let mut runs = pending.runs(applied_index, max);
-        let mut cut = Vec::new();
+        let mut parts = Vec::new();
         while let Some((run, index)) = runs.next_run(&NoApps) {
             let mut entries: Vec<u64> = run.iter().map(|change| change.log_index).collect();
             entries.dedup();
-            cut.push((entries, index));
+            parts.push((entries, index));
         }
-        cut
+        parts
     }
 
     #[test]
-    fn an_entry_is_never_cut() {
+    fn an_entry_is_never_split() {
         let mut pending = Pending::new(0);
         pending.add(slice(&[(1, 2), (2, 2), (5, 9), (6, 1)], 6));
         pending.add(slice(&[(8, 1)], 10));
         assert_eq!(
-            cut(&pending, 0, 4),
+            split(&pending, 0, 4),
             [(vec![1, 2], 2), (vec![5], 5), (vec![6, 8], 10)]
         );
-        assert_eq!(cut(&pending, 0, 100), [(vec![1, 2, 5, 6, 8], 10)]);
+        assert_eq!(split(&pending, 0, 100), [(vec![1, 2, 5, 6, 8], 10)]);
     }
 
     #[test]
     fn entries_that_are_already_written_are_skipped() {
         let mut pending = Pending::new(3);
         pending.add(slice(&[(3, 1), (4, 1)], 4));
-        assert_eq!(cut(&pending, 3, 10), [(vec![4], 4)]);
+        assert_eq!(split(&pending, 3, 10), [(vec![4], 4)]);
     }
 
     #[test]
-    fn a_cut_discards_the_entries_after_its_index() {
+    fn truncation_discards_the_entries_after_its_index() {
         let mut pending = Pending::new(0);
         pending.add(slice(&[(1, 2), (4, 2)], 4));
         pending.add(slice(&[(6, 1), (9, 1)], 10));
-        pending.cut(7);
+        pending.truncate(7);
         assert_eq!((pending.changes, pending.upto_index), (5, 7));
-        assert_eq!(cut(&pending, 0, 100), [(vec![1, 4, 6], 7)]);
+        assert_eq!(split(&pending, 0, 100), [(vec![1, 4, 6], 7)]);
     }
 
     #[test]
     fn entries_without_changes_move_the_checkpoint() {
         let mut pending = Pending::new(3);
         pending.add(slice(&[], 9));
-        assert_eq!(cut(&pending, 3, 10), [(vec![], 9)]);
+        assert_eq!(split(&pending, 3, 10), [(vec![], 9)]);
     }
 }

@@ -27,9 +27,9 @@ pub(super) struct PositionReporter {
     /// The last written index that has changes.
     pub(super) reportable_index: u64,
     reported_index: Arc<AtomicU64>,
-    at: Option<Instant>,
+    sent_at: Option<Instant>,
     /// The start of the current period without reports. It uses the wall clock, as log retention does.
-    last: Option<SystemTime>,
+    quiet_since: Option<SystemTime>,
     in_flight: Option<JoinHandle<()>>,
     is_closed: bool,
 }
@@ -44,9 +44,9 @@ impl PositionReporter {
     /// Makes entries without changes reportable if no report was sent for `QUIET_INTERVAL`.
     pub(super) fn include_idle_entries(&mut self, written_index: u64) {
         let now = SystemTime::now();
-        let last = *self.last.get_or_insert(now);
+        let quiet_since = *self.quiet_since.get_or_insert(now);
         let is_due = now
-            .duration_since(last)
+            .duration_since(quiet_since)
             .is_ok_and(|passed| passed >= QUIET_INTERVAL);
         if is_due {
             self.reportable_index = self.reportable_index.max(written_index);
@@ -57,7 +57,7 @@ impl PositionReporter {
     pub(super) fn send(&mut self, client: &GridClient<Platform>, partition: PartitionId) {
         let unreported = self.unreported();
         let is_due = unreported >= REPORT_ENTRIES
-            || self.at.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL);
+            || self.sent_at.is_none_or(|sent_at| sent_at.elapsed() >= REPORT_INTERVAL);
         let is_in_flight = self
             .in_flight
             .as_ref()
@@ -65,8 +65,8 @@ impl PositionReporter {
         if unreported == 0 || !is_due || is_in_flight || self.is_closed {
             return;
         }
-        self.at = Some(Instant::now());
-        self.last = Some(SystemTime::now());
+        self.sent_at = Some(Instant::now());
+        self.quiet_since = Some(SystemTime::now());
         let client = client.clone();
         let index = self.reportable_index;
         let reported_index = Arc::clone(&self.reported_index);

@@ -91,14 +91,14 @@ impl PumpContext {
             return Ok(());
         }
         let shared = Arc::clone(self);
-        let making = tokio::spawn(async move { shared.make_schema_once().await });
-        match making.await {
-            Ok(made) => made,
+        let migration = tokio::spawn(async move { shared.migrate_once().await });
+        match migration.await {
+            Ok(migrated) => migrated,
             Err(_) => Err(sqlx::Error::WorkerCrashed.into()),
         }
     }
 
-    async fn make_schema_once(&self) -> Result<(), SchemaError> {
+    async fn migrate_once(&self) -> Result<(), SchemaError> {
         let mut is_schema_ready = self.is_schema_ready.lock().await;
         if *is_schema_ready {
             return Ok(());
@@ -106,20 +106,20 @@ impl PumpContext {
         let mut lease = self.connections.acquire().await?;
         let session = sqlx::query_scalar("SELECT pg_backend_pid()").fetch_one(&mut *lease);
         let session: i32 = within(WRITE_WAIT, session).await?;
-        let made = tokio::select! {
-            made = self.make_schema_over(&mut lease) => made,
+        let migrated = tokio::select! {
+            migrated = self.migrate_with(&mut lease) => migrated,
             error = self.connections.wait_for_outage(session) => Err(error.into()),
         };
         self.is_migrating.store(false, Ordering::Relaxed);
         // After an error, the session may still hold the migration lock.
-        lease.finish(made).await?;
+        lease.finish(migrated).await?;
         *is_schema_ready = true;
         self.has_stale_views.store(true, Ordering::Relaxed);
         self.units_changed.notify_one();
         Ok(())
     }
 
-    async fn make_schema_over(&self, lease: &mut Lease<'_>) -> Result<(), SchemaError> {
+    async fn migrate_with(&self, lease: &mut Lease<'_>) -> Result<(), SchemaError> {
         self.connections.reject_pooler(lease).await?;
         self.is_migrating.store(true, Ordering::Relaxed);
         schema::migrate(self.application, lease).await?;

@@ -30,7 +30,7 @@ pub(super) struct RootSchedule {
     next_at: Instant,
     /// The number of signed changes; unknown at the start of a session.
     signed_leaves: Option<i64>,
-    /// While it fails, the next attempt waits for its time, regardless of the number of new changes.
+    /// While signing fails, the next attempt waits for `next_at`, regardless of the number of new changes.
     job: Job,
 }
 

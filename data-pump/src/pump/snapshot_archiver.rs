@@ -84,8 +84,8 @@ pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
             continue;
         }
         // A round without pruning must not hide that pruning fails.
-        let prunes = pruned_at.elapsed() >= PRUNE_INTERVAL || job.is_failing();
-        if prunes {
+        let should_prune = pruned_at.elapsed() >= PRUNE_INTERVAL || job.is_failing();
+        if should_prune {
             pruned_at = Instant::now();
         }
         let mut outcome = Ok(());
@@ -94,7 +94,7 @@ pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
             tokio::select! {
                 biased;
                 _ = stop.wait_for(|stop| *stop) => return,
-                done = maintain(&shared, partition, prunes, &mut readable) => {
+                done = maintain(&shared, partition, should_prune, &mut readable) => {
                     if let Err(error) = done {
                         outcome = Err(format!("partition {partition}: {error}"));
                     }
@@ -133,7 +133,7 @@ fn owner(shared: &PumpContext, partition: PartitionId) -> Option<Owner> {
 async fn maintain(
     shared: &PumpContext,
     partition: PartitionId,
-    prunes: bool,
+    should_prune: bool,
     readable: &mut BTreeMap<PartitionId, i64>,
 ) -> Result<(), MaintenanceError> {
     let Some(owner) = owner(shared, partition) else {
@@ -170,7 +170,7 @@ async fn maintain(
         archive_snapshot(shared, owner, index_min).await?;
     }
     let keep_from = Timestamp::from_millis(now_ms.saturating_sub(keep_ms));
-    while prunes && keep_ms > 0 && !*shared.stop.borrow() {
+    while should_prune && keep_ms > 0 && !*shared.stop.borrow() {
         let started = Instant::now();
         let mut lease = acquire(shared).await?;
         let pruned = snapshots::prune(&mut lease, partition, keep_from);
@@ -233,12 +233,12 @@ async fn archive_snapshot(
             return Ok(());
         }
         let started = Instant::now();
-        let (seal, place) = (
+        let (seal, position) = (
             shared.seal.clone(),
             chunk_position(partition, index, chunks),
         );
         let reading = tokio::task::spawn_blocking(move || {
-            let chunk = next_chunk(&mut file, &seal, &place)?;
+            let chunk = next_chunk(&mut file, &seal, &position)?;
             Ok::<_, std::io::Error>((file, chunk))
         });
         let Ok(read) = reading.await else {

@@ -169,12 +169,12 @@ impl WriterStatus {
 
     /// Clears connection, access and transient errors after a successful open. Other errors are cleared only by a successful
     /// write, or if there is nothing to write.
-    pub(super) fn opened(&mut self, has_everything: bool) {
+    pub(super) fn opened(&mut self, is_caught_up: bool) {
         let is_disproved = matches!(
             self.trouble,
             Some(WriterErrorKind::DatabaseUnreachable | WriterErrorKind::Passing)
         );
-        if is_disproved || self.access.is_some() || has_everything {
+        if is_disproved || self.access.is_some() || is_caught_up {
             self.clear_error();
         }
     }

@@ -133,15 +133,15 @@ impl WritePosition {
         };
         let mut transaction = connection.begin().await?;
         let mut tracker = self.fence(&mut transaction, &batch).await?;
-        let (free, blocked) = tracker.split(changes);
+        let (writable, blocked) = tracker.split(changes);
         if !blocked.is_empty() {
-            rows = application.plan(&free);
+            rows = application.plan(&writable);
         }
         let writing = rows.write(&mut transaction, partition, InsertMode::Fast);
         let written = match writing.await {
             Ok(applied) => {
                 tracker
-                    .add_applied(&mut transaction, &free, applied)
+                    .add_applied(&mut transaction, &writable, applied)
                     .await?;
                 tracker.add_blocked(&mut transaction, &blocked).await?;
                 tracker.commit(transaction).await?
@@ -170,26 +170,26 @@ impl WritePosition {
         let mut parts = vec![batch.changes.to_vec()];
         while let Some(part) = parts.pop() {
             // Parts are processed in log order, so all changes dead-lettered so far precede this part.
-            let (mut free, blocked) = tracker.split(&part);
+            let (mut writable, blocked) = tracker.split(&part);
             tracker.add_blocked(&mut transaction, &blocked).await?;
-            if free.is_empty() {
+            if writable.is_empty() {
                 continue;
             }
             let mut attempt = transaction.begin().await?;
-            let rows = batch.application.plan(&free);
+            let rows = batch.application.plan(&writable);
             let writing = rows.write(&mut attempt, partition, InsertMode::Tolerant);
             match writing.await {
                 Ok(applied) => {
-                    tracker.add_applied(&mut attempt, &free, applied).await?;
+                    tracker.add_applied(&mut attempt, &writable, applied).await?;
                     attempt.commit().await?;
                 }
                 Err(error) if classify(&error) == ErrorAction::DeadLetter => {
                     attempt.rollback().await?;
-                    if let [change] = free.as_slice() {
+                    if let [change] = writable.as_slice() {
                         tracker.reject(&mut transaction, change, &error).await?;
                     } else {
-                        let second = free.split_off(free.len() / 2);
-                        parts.extend([second, free]);
+                        let second = writable.split_off(writable.len() / 2);
+                        parts.extend([second, writable]);
                     }
                 }
                 Err(error) => return Err(WriteError::of(error)),

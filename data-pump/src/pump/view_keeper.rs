@@ -87,7 +87,7 @@ async fn reconcile(shared: &PumpContext, job: &Job) -> Result<bool, sqlx::Error>
         let mut lease = shared.connections.acquire().await?;
         match within(WRITE_WAIT, step.apply(&mut lease)).await {
             Ok(()) => tracing::info!(view = %step, "a unit's SQL view is updated"),
-            Err(StepError::Overtaken) => {
+            Err(StepError::ConcurrentChange) => {
                 lease.release().await;
                 job.idle();
                 return Ok(false);

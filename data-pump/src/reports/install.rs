@@ -20,7 +20,7 @@ pub(crate) const LOCK_VIEWS: &str = "SELECT pg_advisory_xact_lock(x'537061636567
 /// SQLSTATE returned when `CREATE OR REPLACE VIEW` changes the view's columns.
 const INVALID_TABLE_DEFINITION: &str = "42P16";
 /// SQLSTATEs that leave a view unchanged: other objects depend on it, or it is in use.
-const VIEW_STAYS: [&str; 2] = ["2BP01", "55P03"];
+const VIEW_BLOCKED: [&str; 2] = ["2BP01", "55P03"];
 
 /// The report role cannot read base views.
 const BASE_VIEWS: &[SqlFile] = sql_files!["reports/base": "chosen_time_zone"];
@@ -76,7 +76,7 @@ pub async fn install_views(
         if let Err(error) = installed {
             // A view may also need a new column of an earlier one that waits.
             let may_wait =
-                |code: String| VIEW_STAYS.contains(&code.as_str()) || !waiting.is_empty();
+                |code: String| VIEW_BLOCKED.contains(&code.as_str()) || !waiting.is_empty();
             if !sqlstate(&error).is_some_and(may_wait) {
                 return Err(error);
             }

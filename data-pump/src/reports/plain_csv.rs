@@ -11,13 +11,13 @@ const FORMULA_STARTS: &[u8] = b"=+-@\t\r\n";
 const WIDE_STARTS: [&str; 4] = ["\u{ff1d}", "\u{ff0b}", "\u{ff0d}", "\u{ff20}"];
 
 /// Escapes PostgreSQL's CSV output as a stream. Each field is buffered until it is complete.
-pub(super) struct PlainCsv<'a> {
+pub(super) struct CsvEscaper<'a> {
     out: &'a mut (dyn Write + Send),
     field: Vec<u8>,
     is_quoted: bool,
 }
 
-impl<'a> PlainCsv<'a> {
+impl<'a> CsvEscaper<'a> {
     pub(super) fn new(out: &'a mut (dyn Write + Send)) -> Self {
         Self {
             out,
@@ -91,10 +91,10 @@ mod tests {
     use super::*;
 
     /// Escapes `csv`, and checks that every chunk size gives the same output.
-    fn passed(csv: &str) -> String {
+    fn escape(csv: &str) -> String {
         let in_pieces = |length: usize| {
             let mut out = Vec::new();
-            let mut plain = PlainCsv::new(&mut out);
+            let mut plain = CsvEscaper::new(&mut out);
             for piece in csv.as_bytes().chunks(length) {
                 plain.write(piece).expect("written");
             }
@@ -111,12 +111,12 @@ mod tests {
     #[test]
     fn no_buyers_text_is_a_formula() {
         assert_eq!(
-            passed(
+            escape(
                 "name,paid,by\n=1+1,@SUM(A1),+49 30 1\n-2+3,\"=HYPERLINK(\"\"x\"\",1)\",\"\tb\"\n"
             ),
             "name,paid,by\n'=1+1,'@SUM(A1),'+49 30 1\n'-2+3,\"'=HYPERLINK(\"\"x\"\",1)\",\"'\tb\"\n"
         );
-        assert_eq!(passed("\u{ff1d}1,\"a\n=b\"\n"), "'\u{ff1d}1,\"a\n=b\"\n");
+        assert_eq!(escape("\u{ff1d}1,\"a\n=b\"\n"), "'\u{ff1d}1,\"a\n=b\"\n");
     }
 
     #[test]
@@ -126,7 +126,7 @@ mod tests {
             "\"say \"\"hi\"\", then\",2026-01-31 19:00:00+00,1=1\n",
             "caf\u{e9},a-b,\"\"\n",
         ] {
-            assert_eq!(passed(csv), csv);
+            assert_eq!(escape(csv), csv);
         }
     }
 }

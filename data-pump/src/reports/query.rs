@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::catalogue::Report;
 use super::install::is_current;
-use super::plain_csv::PlainCsv;
+use super::plain_csv::CsvEscaper;
 use crate::application::Application;
 use crate::database::{connect_as, explain, sqlstate};
 
@@ -225,7 +225,7 @@ async fn connect_for(
     Ok(connection)
 }
 
-fn unreadable(report: &Report, error: sqlx::Error) -> ReportError {
+fn query_error(report: &Report, error: sqlx::Error) -> ReportError {
     match sqlstate(&error).as_deref() {
         Some(UNDEFINED_TABLE) => ReportError::NotThere(report.view()),
         Some(INSUFFICIENT_PRIVILEGE) => ReportError::Forbidden(report.view()),
@@ -250,7 +250,7 @@ pub async fn run(
     let mut connection = connect_for(database_url, report, selection).await?;
     let table = read(&mut connection, sql, limit)
         .await
-        .map_err(|error| unreadable(report, error))?;
+        .map_err(|error| query_error(report, error))?;
     connection.close().await?;
     Ok(table)
 }
@@ -281,8 +281,8 @@ async fn read(
     let mut rows = Vec::with_capacity(found.len());
     for row in found.iter().take(limit as usize) {
         let mut values = Vec::with_capacity(columns.len());
-        for place in 0..row.len() {
-            values.push(row.try_get_unchecked::<Option<String>, _>(place)?);
+        for index in 0..row.len() {
+            values.push(row.try_get_unchecked::<Option<String>, _>(index)?);
         }
         rows.push(values);
     }
@@ -309,17 +309,17 @@ pub async fn write_csv(
     let mut chunks = connection
         .copy_out_raw(&copy)
         .await
-        .map_err(|error| unreadable(report, error))?;
-    let mut plain = PlainCsv::new(out);
+        .map_err(|error| query_error(report, error))?;
+    let mut escaper = CsvEscaper::new(out);
     while let Some(chunk) = chunks
         .try_next()
         .await
-        .map_err(|error| unreadable(report, error))?
+        .map_err(|error| query_error(report, error))?
     {
-        plain.write(&chunk)?;
+        escaper.write(&chunk)?;
     }
     drop(chunks);
-    plain.finish()?;
+    escaper.finish()?;
     connection.close().await?;
     Ok(())
 }

@@ -34,7 +34,7 @@ pub(super) async fn take(connection: &mut PgConnection) -> Result<MigrationLock,
     let database: String = sqlx::query_scalar("SELECT current_database()")
         .fetch_one(&mut *connection)
         .await?;
-    let lock = lock_of(&database);
+    let lock = lock_key(&database);
     let mut idle_polls = 0;
     loop {
         let is_ours: bool = sqlx::query_scalar("SELECT pg_try_advisory_lock($1)")
@@ -78,7 +78,7 @@ async fn end_session(connection: &mut PgConnection, process: i32) {
 
 impl MigrationLock {
     /// Releases the lock.
-    pub(super) async fn end(self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
+    pub(super) async fn release(self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
         sqlx::query("SELECT pg_advisory_unlock($1)")
             .bind(self.lock)
             .execute(connection)
@@ -88,7 +88,7 @@ impl MigrationLock {
 }
 
 /// The key of sqlx's migration lock for a database.
-fn lock_of(database: &str) -> i64 {
+fn lock_key(database: &str) -> i64 {
     let sum = Crc::<u32>::new(&CRC_32_ISO_HDLC).checksum(database.as_bytes());
     LOCK_FACTOR * i64::from(sum)
 }

@@ -1,7 +1,7 @@
 //! Creates the monthly tables of `changes` in advance, and drops them after the retention period.
 //!
 //! Every node with a working pump runs this maintenance periodically, and an advisory lock admits one at a time. One transaction
-//! drops a month with its part of the audit trail, and records a signed cut. If a reader is using a table, the run gives up and
+//! drops a month with its part of the audit trail, and signs the truncation point. If a reader is using a table, the run gives up and
 //! the next one retries.
 //!
 //! The first months are created with the schema, before any row is written. Rows without a monthly table go to `changes_default`,

@@ -27,7 +27,7 @@ async fn applied(connection: &mut PgConnection) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn of_first_starts_that_race_one_migrates_and_the_others_find_it_done() {
+async fn concurrent_first_starts_migrate_exactly_once() {
     let Some(database) = TestDatabase::start_empty().await else {
         return;
     };

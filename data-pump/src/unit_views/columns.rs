@@ -31,7 +31,7 @@ const UUID: &str = "[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}";
 const DATE: &str = "(?!0000)(?:[0-9]{4}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1[0-9]|2[0-8])\
     |(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31)\
     |(?:[0-9]{2}(?:0[48]|[2468][048]|[13579][26])|(?:[02468][048]|[13579][26])00)-02-29)";
-const CLOCK: &str = "[Tt ](?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](?:[.][0-9]{1,9})?\
+const TIME_WITH_OFFSET: &str = "[Tt ](?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](?:[.][0-9]{1,9})?\
     (?:[Zz]|[+-](?:0[0-9]|1[0-5]):[0-5][0-9])";
 /// A longer text is not cast. This keeps decimals within the range of `numeric`.
 const CAST_BYTES_MAX: usize = 1_000;
@@ -105,7 +105,7 @@ impl ColumnType {
             // A zone's name may follow the offset, in brackets.
             Self::DateTime => if_matches(
                 &format!("split_part({text}, '[', 1)"),
-                &[DATE, CLOCK].concat(),
+                &[DATE, TIME_WITH_OFFSET].concat(),
             ),
             Self::Bigint => integer((i64::MIN, i64::MAX)),
             Self::Numeric => if_is("number", &number),

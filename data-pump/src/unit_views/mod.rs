@@ -54,7 +54,7 @@ const EXISTING_GRANTS: &str = "SELECT format('GRANT SELECT ON %s TO %s%s', $1::t
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StepError {
     #[error("another node is changing the views, or the unit has changed again")]
-    Overtaken,
+    ConcurrentChange,
     #[error("{}", advice(.0))]
     Database(#[from] sqlx::Error),
 }
@@ -79,7 +79,7 @@ struct Definition {
     condition: String,
     columns: Vec<Column>,
     /// Whether the report role exists, and so gets access.
-    has_reader: bool,
+    has_report_role: bool,
 }
 
 impl Definition {
@@ -94,7 +94,7 @@ impl Definition {
 
     fn fingerprint(&self) -> String {
         let query = self.query(&self.columns.iter().collect::<Vec<_>>());
-        hex::encode(sha256(&[query.as_bytes(), &[self.has_reader.into()]]))
+        hex::encode(sha256(&[query.as_bytes(), &[self.has_report_role.into()]]))
     }
 
     /// The columns with the `existing` ones first, as `CREATE OR REPLACE VIEW` requires. `None` if an existing column is gone
@@ -117,7 +117,7 @@ pub(crate) struct Step {
     unit: String,
     name: String,
     /// The `version` of the unit's record when the step was planned; `None` for a removed unit.
-    planned_at: Option<i64>,
+    planned_version: Option<i64>,
     /// `None` drops the view.
     definition: Option<Definition>,
 }
@@ -135,7 +135,7 @@ fn manifest_of(record: &str) -> Result<Manifest, String> {
 }
 
 /// The wanted views, by their names in `unit_views`.
-fn definitions(unit: &str, manifest: &Manifest, has_reader: bool) -> Vec<(String, Definition)> {
+fn definitions(unit: &str, manifest: &Manifest, has_report_role: bool) -> Vec<(String, Definition)> {
     let mut wanted = Vec::new();
     for entity in &manifest.entities {
         for (name, collection, schema) in entity.views() {
@@ -158,7 +158,7 @@ fn definitions(unit: &str, manifest: &Manifest, has_reader: bool) -> Vec<(String
                 Definition {
                     condition,
                     columns,
-                    has_reader,
+                    has_report_role,
                 },
             ));
         }
@@ -175,7 +175,7 @@ pub(crate) async fn plan(connection: &mut PgConnection) -> Result<Vec<Step>, sql
     let listed: Vec<(String, String, String, bool)> = sqlx::query_as(EXISTING_VIEWS)
         .fetch_all(&mut *connection)
         .await?;
-    let has_reader = crate::reports::role_exists(connection).await?;
+    let has_report_role = crate::reports::role_exists(connection).await?;
     let mut existing: BTreeMap<_, _> = listed
         .into_iter()
         .map(|(unit, name, fingerprint, exists)| ((unit, name), exists.then_some(fingerprint)))
@@ -194,13 +194,13 @@ pub(crate) async fn plan(connection: &mut PgConnection) -> Result<Vec<Step>, sql
                 continue;
             }
         };
-        for (name, definition) in definitions(unit, &manifest, has_reader) {
+        for (name, definition) in definitions(unit, &manifest, has_report_role) {
             let current = existing.remove(&(unit.clone(), name.clone())).flatten();
             if current != Some(definition.fingerprint()) {
                 steps.push(Step {
                     unit: unit.clone(),
                     name,
-                    planned_at: Some(*version),
+                    planned_version: Some(*version),
                     definition: Some(definition),
                 });
             }
@@ -209,7 +209,7 @@ pub(crate) async fn plan(connection: &mut PgConnection) -> Result<Vec<Step>, sql
     steps.extend(existing.into_keys().map(|(unit, name)| {
         let record = units.iter().find(|(deployed, ..)| *deployed == unit);
         Step {
-            planned_at: record.map(|(_, version, _)| *version),
+            planned_version: record.map(|(_, version, _)| *version),
             unit,
             name,
             definition: None,
@@ -245,8 +245,8 @@ impl Step {
         .bind(&self.name)
         .fetch_one(&mut *connection)
         .await?;
-        if !is_locked || version != self.planned_at {
-            return Err(StepError::Overtaken);
+        if !is_locked || version != self.planned_version {
+            return Err(StepError::ConcurrentChange);
         }
         match &self.definition {
             Some(definition) => self.define(connection, definition, is_listed).await?,
@@ -312,7 +312,7 @@ impl Step {
                 statements.extend(grants);
             }
         }
-        if definition.has_reader {
+        if definition.has_report_role {
             statements.push(format!("GRANT USAGE ON SCHEMA {schema} TO {REPORT_ROLE}"));
             statements.push(format!("GRANT SELECT ON {view} TO {REPORT_ROLE}"));
         }
@@ -341,7 +341,7 @@ impl Step {
         .bind(&self.name)
         .fetch_one(&mut *connection)
         .await?;
-        if has_others || self.planned_at.is_some() || self.name == SPACE_VIEW {
+        if has_others || self.planned_version.is_some() || self.name == SPACE_VIEW {
             return Ok(());
         }
         let schema = self.quoted_schema();

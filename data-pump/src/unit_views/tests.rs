@@ -239,7 +239,7 @@ async fn readers_and_users_objects_delay_a_view_and_are_never_harmed() {
 
     deploy(position, sql, &object(&json!({"b": flag}))).await;
     let applied = outdated[0].apply(sql).await;
-    assert!(matches!(applied, Err(StepError::Overtaken)), "{applied:?}");
+    assert!(matches!(applied, Err(StepError::ConcurrentChange)), "{applied:?}");
     fails_with(sql, "depends on it").await;
     run(sql, "DROP VIEW mine; CREATE ROLE \"An analyst\"; GRANT SELECT ON unit_shop.cart TO \"An analyst\"").await;
     settle(sql).await;

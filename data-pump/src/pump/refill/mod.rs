@@ -93,7 +93,7 @@ impl PartitionWriter {
         end_lease(lease, ended).await?;
         self.reporter.reportable_index = position.applied_index;
         self.status.send_modify(|status| status.filling = false);
-        Ok(SessionEnd::Filled)
+        Ok(SessionEnd::Refilled)
     }
 
     /// Advances the database to a log index. Replays the log if it still has the entries, and otherwise records a gap.
@@ -114,7 +114,7 @@ impl PartitionWriter {
                     Err(error) => return Err(error.into()),
                 }
             }
-            pending.cut(index);
+            pending.truncate(index);
             pending = self.flush(position, pending, &mut reader, stop).await?;
         }
         Ok(())

@@ -32,13 +32,13 @@ impl WritePosition {
         archiver: &LogArchiver<'_>,
     ) -> Result<(), WriteError> {
         let partition = partition_number(self.partition);
-        let (left, reached) = (log_index(self.applied_index), log_index(new_index));
-        let link = self.trail.gap(partition, left, reached);
+        let (gap_after, gap_end) = (log_index(self.applied_index), log_index(new_index));
+        let link = self.trail.gap(partition, gap_after, gap_end);
         let mut transaction = connection.begin().await?;
         self.move_checkpoint(&mut transaction, new_index, &link)
             .await?;
         sqlx::query("UPDATE pump_checkpoint SET filled_index = $1 WHERE partition = $2")
-            .bind(reached)
+            .bind(gap_end)
             .bind(partition)
             .execute(&mut *transaction)
             .await?;
@@ -64,11 +64,11 @@ impl WritePosition {
         total: u64,
     ) -> Result<(), WriteError> {
         let statements = (MARK_PROGRESS, AGE_UNIT_RECORDS);
-        self.change_units(connection, statements, (0, total)).await
+        self.update_unit_records(connection, statements, (0, total)).await
     }
 
     /// Updates the progress and the records of units, with one statement each, in one transaction.
-    async fn change_units(
+    async fn update_unit_records(
         &self,
         connection: &mut PgConnection,
         (mark, statement): (&'static str, &'static str),
@@ -126,7 +126,7 @@ impl WritePosition {
              WHERE partition = $1 AND grid_id = $2 AND epoch = $3 AND applied_index = $4
                    AND paused_at IS NULL";
         let statements = (mark_done, DELETE_STALE_UNIT_RECORDS);
-        self.change_units(connection, statements, (total, total))
+        self.update_unit_records(connection, statements, (total, total))
             .await
     }
 
@@ -157,7 +157,7 @@ impl WritePosition {
 /// Classifies a refill error. A refill has no change to dead-letter, so rejected rows stop it.
 fn refill_error(error: sqlx::Error) -> WriteError {
     match classify(&error) {
-        ErrorAction::DeadLetter => WriteError::FillRefused {
+        ErrorAction::DeadLetter => WriteError::RefillRejected {
             sqlstate: sqlstate(&error).unwrap_or_default(),
             source: error,
         },

@@ -26,7 +26,7 @@ use crate::pump::shared::{PumpContext, wall_clock_ms};
 use crate::pump::tasks::ApplicationTasks;
 
 /// The timeout for one node to write one hour's statistics.
-const DEPOSIT_WAIT: Duration = Duration::from_secs(10);
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most request kinds per hour, and the most latency buckets per kind.
 const ENTRIES_MAX: usize = 64;
 /// The longest name of a kind, in bytes.
@@ -47,7 +47,7 @@ struct HourReport {
 
 impl HourReport {
     /// Groups rows, which are ordered by time, by their hour.
-    fn of(
+    fn group_by_hour(
         started_ms: u64,
         objectives: &ObjectiveSettings,
         rows: &[(u64, RequestStats)],
@@ -98,15 +98,15 @@ impl HourReport {
 }
 
 /// Sends this gateway's rows to the nodes, one hour at a time.
-pub(super) async fn deposit(
+pub(super) async fn upload_hours(
     client: &RoutingClient<Platform>,
     started_ms: u64,
     objectives: &ObjectiveSettings,
     rows: &[(u64, RequestStats)],
 ) -> Result<(), String> {
-    for hour in HourReport::of(started_ms, objectives, rows) {
+    for hour in HourReport::group_by_hour(started_ms, objectives, rows) {
         let payload = serde_json::to_vec(&hour).map_err(|error| error.to_string())?;
-        if !client.deposit(&payload, DEPOSIT_WAIT).await {
+        if !client.deposit(&payload, UPLOAD_TIMEOUT).await {
             return Err("no node can write to the database".to_owned());
         }
     }
@@ -121,7 +121,7 @@ pub(super) fn spool_hours(
     rows: &[(u64, RequestStats)],
 ) -> io::Result<()> {
     let mut lines = Vec::new();
-    for hour in HourReport::of(gateway.started_ms, objectives, rows) {
+    for hour in HourReport::group_by_hour(gateway.started_ms, objectives, rows) {
         serde_json::to_writer(&mut lines, &(gateway.node, hour))?;
         lines.push(b'\n');
     }
@@ -142,8 +142,8 @@ pub(super) async fn write_spooled_hours(
     shared: &Arc<PumpContext>,
     path: &Path,
 ) -> Result<(), String> {
-    let unusable = |error: io::Error| format!("{}: {error}", path.display());
-    let content = tokio::fs::read(path).await.map_err(unusable)?;
+    let with_path = |error: io::Error| format!("{}: {error}", path.display());
+    let content = tokio::fs::read(path).await.map_err(with_path)?;
     let now_ms = wall_clock_ms();
     let hours: Vec<_> = String::from_utf8_lossy(&content)
         .lines()
@@ -164,31 +164,31 @@ pub(super) async fn write_spooled_hours(
     }
     spool_files::on_disk(path, spool_files::remove)
         .await
-        .map_err(unusable)
+        .map_err(with_path)
 }
 
 /// Writes the statistics and other uploads that gateways send to this node, one at a time, until the pump stops.
-pub(in crate::pump) async fn store_deposits(
+pub(in crate::pump) async fn store_uploads(
     shared: Arc<PumpContext>,
     tasks: Option<Arc<dyn ApplicationTasks>>,
-    mut deposits: mpsc::Receiver<Deposit>,
+    mut uploads: mpsc::Receiver<Deposit>,
 ) {
     let task = async {
-        while let Some(deposit) = deposits.recv().await {
+        while let Some(upload) = uploads.recv().await {
             let unclaimed = match &tasks {
-                Some(tasks) => tasks.store_deposit(deposit).await,
-                None => Some(deposit),
+                Some(tasks) => tasks.store_deposit(upload).await,
+                None => Some(upload),
             };
-            let Some(deposit) = unclaimed else { continue };
-            let hour = serde_json::from_slice::<HourReport>(&deposit.payload).ok();
+            let Some(upload) = unclaimed else { continue };
+            let hour = serde_json::from_slice::<HourReport>(&upload.payload).ok();
             let Some(hour) = hour.filter(|hour| hour.is_plausible(wall_clock_ms())) else {
-                let gateway = deposit.gateway;
+                let gateway = upload.gateway;
                 tracing::warn!(gateway, "a gateway's request statistics are invalid");
                 continue;
             };
-            let writing = hour.write(&shared, deposit.gateway | STANDALONE_BIT);
+            let writing = hour.write(&shared, upload.gateway | STANDALONE_BIT);
             match tokio::time::timeout(WRITE_WAIT, writing).await {
-                Ok(Ok(())) => deposit.kept(),
+                Ok(Ok(())) => upload.kept(),
                 Ok(Err(error)) => {
                     tracing::debug!(%error, "cannot write a gateway's request statistics yet")
                 }
@@ -224,7 +224,7 @@ impl StatsReporter {
         let recording =
             record_request_stats(route, directory.clone(), stopped.clone(), objectives, read);
         let handing_over = client.jobs().start(&spool_files::HANDOVER, |job| {
-            spool_files::keep_handing_over(client.clone(), directory.clone(), stopped, job)
+            spool_files::hand_over_periodically(client.clone(), directory.clone(), stopped, job)
         });
         let tasks = vec![tokio::spawn(recording), handing_over];
         Self {
@@ -241,7 +241,7 @@ impl StatsReporter {
         self.tasks.push(tokio::spawn(task));
     }
 
-    /// Sends the remaining data, and hands what the database does not take to a node. That takes a few seconds at most. Call this
+    /// Sends the remaining data, and hands the unwritten spool files to a node. That takes a few seconds at most. Call this
     /// after the gateway has stopped, while the connection to the nodes is still open.
     #[async_recursion]
     pub async fn shutdown(self) {

@@ -37,10 +37,10 @@ impl RequestStats {
 
     /// The difference from earlier totals with the same bucket bounds. Empty buckets are omitted.
     fn since(&self, earlier: Option<&Self>) -> Self {
-        let before = |place: usize| earlier.and_then(|totals| totals.answered.get(place));
+        let before = |index: usize| earlier.and_then(|totals| totals.answered.get(index));
         let answered = self.answered.iter().enumerate();
-        let answered = answered.map(|(place, (upto_ms, sum))| {
-            let before = before(place).map_or(0, |(_, sum)| *sum);
+        let answered = answered.map(|(index, (upto_ms, sum))| {
+            let before = before(index).map_or(0, |(_, sum)| *sum);
             (*upto_ms, sum.saturating_sub(before))
         });
         Self {
@@ -117,7 +117,7 @@ impl HourlyStats {
         let hours = self.hours.iter().filter(|hour| !hour.is_written);
         hours.flat_map(|hour| {
             let kinds = hour.upto.iter().enumerate();
-            let kinds = kinds.map(|(place, totals)| totals.since(hour.from.get(place)));
+            let kinds = kinds.map(|(index, totals)| totals.since(hour.from.get(index)));
             kinds
                 .filter(|stats| stats.requests() > 0)
                 .map(|stats| (hour.begins_ms, stats))

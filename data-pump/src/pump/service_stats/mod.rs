@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   a node's gateway ────── totals ─► hours ─► this node's pump ─► served_requests
-//!   a standalone gateway ── totals ─► hours ─► a node ─► its pump ────┘   (deposits)
+//!   a standalone gateway ── totals ─► hours ─► a node ─► its pump ────┘   (uploads)
 //! ```
 //!
 //! The statistics bypass the log and the partition writers, because a node that leads no partition serves clients too. During a
@@ -33,7 +33,7 @@ use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
 use super::jobs::{DATABASE_FINDINGS, DATABASE_REMEDY};
 use super::shared::{PumpContext, end_lease, wall_clock_ms};
-use deposits::{STANDALONE_BIT, deposit, spool_hours, write_spooled_hours};
+use deposits::{STANDALONE_BIT, upload_hours, spool_hours, write_spooled_hours};
 use hours::{HourlyStats, RequestStats};
 
 /// How often the totals are read and written, aligned to full minutes.
@@ -110,14 +110,14 @@ impl DatabaseRoute {
                 let written = write_rows(shared, gateway, objectives, &rows).await;
                 written.map_err(|error| error.to_string())?;
             }
-            Self::Nodes(client) => deposit(client, gateway.started_ms, objectives, &rows).await?,
+            Self::Nodes(client) => upload_hours(client, gateway.started_ms, objectives, &rows).await?,
         }
         hours.mark_written();
         Ok(())
     }
 }
 
-/// Writes the statistics every minute until `stop`, then flushes the rest. `directory` is that of the process.
+/// Writes the statistics every minute until `stop`, then flushes the rest. `directory` is the node's or gateway's data directory.
 pub(super) fn record_request_stats(
     route: DatabaseRoute,
     directory: PathBuf,

@@ -1,4 +1,4 @@
-//! Spool files: a gateway's records that wait for the database, and their handover to a node that stays.
+//! Spool files: a gateway's records that wait for the database, and their handover to a node that keeps running.
 //!
 //! A closed file is named `UUID.jsonl`, and never changes. Writing its records is idempotent, so it can move to the same folder of any
 //! node, also by hand. Its sender deletes it only after the receiver has synced it.
@@ -24,7 +24,7 @@ pub const STATISTICS_DIR: &str = "statistics";
 pub const FOLDERS: [&str; 2] = [STATISTICS_DIR, PURCHASE_LOG_DIR];
 /// The file that is being appended to.
 pub const CURRENT_FILE: &str = "present.jsonl";
-/// What an operator does with files that no node has taken.
+/// Advice to the operator for files that could not be handed over.
 pub const MOVE_BY_HAND: &str = "move the files into the folder of the same name on a running node";
 
 /// A folder takes no more records beyond these limits.
@@ -32,7 +32,7 @@ const FOLDER_BYTES_MAX: u64 = 4 << 30;
 const FOLDER_FILES_MAX: usize = 10_000;
 /// A standalone gateway hands over the files that have waited this long. Its disk may vanish with it, and its stop is too short
 /// for a large backlog.
-const GATEWAY_PERIOD: Duration = Duration::from_secs(30);
+const HANDOVER_INTERVAL: Duration = Duration::from_secs(30);
 /// The limits of the handover at a stop.
 const STOP_WAIT: Duration = Duration::from_secs(4);
 const STOP_RETRIES_MAX: u32 = 8;
@@ -58,7 +58,7 @@ fn path_of(folder: &Path, id: Uuid) -> PathBuf {
 }
 
 /// A missing file or folder is no error: the uploader and a handover work on the same files.
-fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+fn ignore_not_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         result => result.map(Some),
@@ -67,7 +67,7 @@ fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 
 /// Closes the current file, if there is one.
 pub fn rotate(folder: &Path) -> io::Result<()> {
-    if_found(fs::rename(
+    ignore_not_found(fs::rename(
         folder.join(CURRENT_FILE),
         path_of(folder, Uuid::new_v4()),
     ))
@@ -75,12 +75,12 @@ pub fn rotate(folder: &Path) -> io::Result<()> {
 }
 
 pub fn remove(path: &Path) -> io::Result<()> {
-    if_found(fs::remove_file(path)).map(drop)
+    ignore_not_found(fs::remove_file(path)).map(drop)
 }
 
 pub fn closed_files(folder: &Path) -> io::Result<Vec<(Uuid, PathBuf)>> {
     let mut closed = Vec::new();
-    for file in if_found(fs::read_dir(folder))?.into_iter().flatten() {
+    for file in ignore_not_found(fs::read_dir(folder))?.into_iter().flatten() {
         let path = file?.path();
         let name = path
             .file_name()
@@ -96,18 +96,18 @@ pub fn is_full(folder: &Path) -> io::Result<bool> {
     let (mut files, mut bytes) = (0, 0);
     for file in fs::read_dir(folder)? {
         files += 1;
-        bytes += if_found(file?.metadata())?.map_or(0, |found| found.len());
+        bytes += ignore_not_found(file?.metadata())?.map_or(0, |found| found.len());
     }
     Ok(files >= FOLDER_FILES_MAX || bytes > FOLDER_BYTES_MAX)
 }
 
 /// Adds a closed file, atomically and durably.
 pub(super) fn create(folder: &Path, id: Uuid, content: &[u8]) -> io::Result<()> {
-    create_through(folder, id, content, "own.part")
+    create_via_temp_file(folder, id, content, "own.part")
 }
 
 /// Each writer has one name for its partial file, so that crashes leave no more than one.
-fn create_through(folder: &Path, id: Uuid, content: &[u8], part: &str) -> io::Result<()> {
+fn create_via_temp_file(folder: &Path, id: Uuid, content: &[u8], part: &str) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     if is_full(folder)? {
         return Err(io::Error::other("the folder is at its size limit"));
@@ -132,7 +132,7 @@ pub fn store(directory: &Path, payload: &[u8]) -> io::Result<()> {
     let (name, id, content) =
         parse(payload).ok_or_else(|| io::Error::other("it knows no such spool file"))?;
     let folder = directory.join(name);
-    create_through(&folder, id, content, "received.part")
+    create_via_temp_file(&folder, id, content, "received.part")
         .map_err(|error| io::Error::other(format!("{}: {error}", folder.display())))
 }
 
@@ -154,13 +154,13 @@ async fn list(directory: &Path) -> Result<BTreeSet<SpoolFile>, SpoolError> {
         let folder = directory.join(name);
         let files = on_disk(&folder, closed_files)
             .await
-            .map_err(|error| unusable(&folder, &error))?;
+            .map_err(|error| file_error(&folder, &error))?;
         all.extend(files.into_iter().map(|(id, _)| (name, id)));
     }
     Ok(all)
 }
 
-fn unusable(path: &Path, error: &io::Error) -> SpoolError {
+fn file_error(path: &Path, error: &io::Error) -> SpoolError {
     SpoolError::Failed(format!("{}: {error}", path.display()))
 }
 
@@ -173,8 +173,8 @@ async fn send(
     let mut outcome = Ok(());
     for (name, id) in files {
         let path = path_of(&directory.join(name), id);
-        let content = if_found(tokio::fs::read(&path).await).unwrap_or_else(|error| {
-            outcome = Err(unusable(&path, &error));
+        let content = ignore_not_found(tokio::fs::read(&path).await).unwrap_or_else(|error| {
+            outcome = Err(file_error(&path, &error));
             None
         });
         let Some(content) = content else { continue };
@@ -182,7 +182,7 @@ async fn send(
         match client.send_spool_file(payload.into()).await {
             Ok(()) => on_disk(&path, remove)
                 .await
-                .map_err(|error| unusable(&path, &error))?,
+                .map_err(|error| file_error(&path, &error))?,
             // The files stay, for a database that the grid may get later.
             Err(SpoolError::NoDatabase) => break,
             Err(error) => return Err(error),
@@ -221,7 +221,7 @@ pub async fn hand_over_at_stop(client: &Router, directory: &Path) {
 }
 
 /// Hands over a standalone gateway's waiting files, until `stop`.
-pub(super) async fn keep_handing_over(
+pub(super) async fn hand_over_periodically(
     client: RoutingClient<Platform>,
     directory: PathBuf,
     mut stop: watch::Receiver<bool>,
@@ -232,7 +232,7 @@ pub(super) async fn keep_handing_over(
             // A file that is uploaded during the pause is skipped.
             let files = list(&directory).await;
             job.set_backlog(files.as_ref().map_or(0, BTreeSet::len) as u64);
-            tokio::time::sleep(GATEWAY_PERIOD).await;
+            tokio::time::sleep(HANDOVER_INTERVAL).await;
             job.report(match files {
                 Ok(files) => send(&client, &directory, files).await,
                 Err(error) => Err(error),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 
 use super::fixtures::TestDatabase;
-use crate::database::network::Network;
+use crate::database::network::TestProxy;
 use crate::database::within;
 use crate::pump::connections::{Connections, Lease};
 
@@ -37,7 +37,7 @@ async fn queries_that_the_network_drops_block_no_writer() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
-    let network = Network::before(&database, None).await;
+    let network = TestProxy::start(&database, None).await;
     let connections = Connections::new(&network.url(""), false, 2).expect("an address");
     let probes = [
         connections.acquire().await.expect("answers"),

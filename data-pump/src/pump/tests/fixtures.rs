@@ -140,15 +140,15 @@ pub(crate) async fn open_as(
 
 /// Writes entries as one transaction.
 pub(crate) async fn write(
-    place: &mut WritePosition,
+    position: &mut WritePosition,
     connection: &mut PgConnection,
     entries: &[Entry],
 ) -> Result<WriteOutcome, WriteError> {
     let changes: Vec<_> = entries.iter().flat_map(|batch| placed(batch)).collect();
     let upto = entries
         .last()
-        .map_or(place.applied_index, |batch| batch.index);
-    place
+        .map_or(position.applied_index, |batch| batch.index);
+    position
         .write(APPLICATION, connection, &changes, upto, &LogArchiver::NONE)
         .await
 }

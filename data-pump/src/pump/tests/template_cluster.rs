@@ -18,7 +18,7 @@ use super::APPLICATION;
 /// Copies the template into `data_dir`, for [`find_or_start`] to start.
 pub(crate) async fn prepare(data_dir: &Path) -> Result<(), DatabaseError> {
     static PREPARED: OnceCell<PathBuf> = OnceCell::const_new();
-    let prepared = PREPARED.get_or_try_init(make).await?;
+    let prepared = PREPARED.get_or_try_init(ensure_template).await?;
     let home = data_dir.join("postgres");
     fs::create_dir(&home).expect("a new folder");
     copy(prepared, &home.join("data"));
@@ -41,13 +41,13 @@ fn key() -> Result<u64, DatabaseError> {
     Ok(hasher.finish())
 }
 
-async fn make() -> Result<PathBuf, DatabaseError> {
+async fn ensure_template() -> Result<PathBuf, DatabaseError> {
     let program = std::env::current_exe().expect("a path");
     let build = program.ancestors().nth(2).expect("a folder of the build");
-    let all = build.join("test-databases").join(env!("CARGO_PKG_NAME"));
-    let place = all.join(format!("{:016x}", key()?));
-    if place.exists() {
-        return Ok(place);
+    let cache_dir = build.join("test-databases").join(env!("CARGO_PKG_NAME"));
+    let template = cache_dir.join(format!("{:016x}", key()?));
+    if template.exists() {
+        return Ok(template);
     }
     let folder = tempfile::tempdir().expect("folder");
     let mut options = DatabaseOptions::new(folder.path());
@@ -61,10 +61,10 @@ async fn make() -> Result<PathBuf, DatabaseError> {
     connection.close().await.expect("closed");
     database.stop().await?;
     // Remove the templates of earlier migrations.
-    let _ = fs::remove_dir_all(&all);
-    fs::create_dir_all(&all).expect("folder");
-    let unfinished = all.join(format!("{}.unfinished", std::process::id()));
+    let _ = fs::remove_dir_all(&cache_dir);
+    fs::create_dir_all(&cache_dir).expect("folder");
+    let unfinished = cache_dir.join(format!("{}.unfinished", std::process::id()));
     copy(&folder.path().join("postgres/data"), &unfinished);
-    fs::rename(&unfinished, &place).expect("renamed");
-    Ok(place)
+    fs::rename(&unfinished, &template).expect("renamed");
+    Ok(template)
 }
