@@ -17,7 +17,7 @@ use super::token::AdminToken;
 /// History requests that one node serves concurrently. Further requests are rejected with `overloaded`.
 const HISTORIES_MAX: usize = 1;
 
-/// The open consoles of one node. Further consoles are told to use another node.
+/// The limit on open consoles per node. Further consoles are told to use another node.
 const CONSOLES_MAX: usize = 32;
 
 /// The minimum interval between logged rejections. The metric counts all of them.
@@ -131,8 +131,8 @@ impl AdminAccess {
 
     /// All declared routes, including those of the console's backend.
     pub(super) fn routes(&self) -> impl Iterator<Item = &AdminRoute> {
-        let of_console = self.console.get().map(|backend| &backend.table);
-        self.table.get().into_iter().chain(of_console).flatten()
+        let console_routes = self.console.get().map(|backend| &backend.table);
+        self.table.get().into_iter().chain(console_routes).flatten()
     }
 
     /// Finds a token's holder without contacting another node.

@@ -59,7 +59,7 @@ pub(super) async fn set_scale(
     let ScaleBody { settings: changes } = body.json().await?;
     let node = shared.node()?;
     let before = or_failure(node.scale(None, shared.grid.deadline()).await)?;
-    let settings = changed(before.policy.scaling, changes)?;
+    let settings = merge_settings(before.policy.scaling, changes)?;
     ok(&or_failure(
         node.scale(Some(settings), shared.grid.deadline()).await,
     )?)
@@ -72,7 +72,7 @@ pub(super) async fn report_driver(shared: SharedState, body: Body) -> HttpResult
     ok(&json!({}))
 }
 
-fn changed(
+fn merge_settings(
     mut settings: ScalingSettings,
     changes: Map<String, Value>,
 ) -> Result<ScalingSettings, Failure> {

@@ -40,15 +40,15 @@ pub(super) async fn history(shared: SharedState, Path(id): Path<String>, uri: Ur
         uri.query()
             .is_some_and(|query| query.split('&').any(|pair| pair == wanted))
     };
-    let is_of_unit = has("of=unit");
-    let includes_domains = is_of_unit || has("facts=all");
+    let is_unit_entity = has("of=unit");
+    let includes_domains = is_unit_entity || has("facts=all");
     let Ok(permit) = Arc::clone(&shared.admin()?.history_permits).try_acquire_owned() else {
         let text = "this node is busy reading other histories: try again shortly";
         let retry_after_ms = shared.edge.rng.retry_after_ms();
         return Err(Failure::retry_after(ErrorCode::Overloaded, text, retry_after_ms).into());
     };
     let (grid, partition) = (&shared.grid, shared.grid.layout.partition_of(id));
-    let upto = match is_of_unit {
+    let upto = match is_unit_entity {
         true => {
             shared
                 .hub
@@ -59,14 +59,14 @@ pub(super) async fn history(shared: SharedState, Path(id): Path<String>, uri: Ur
     };
     let upto = upto.await?;
     let (sender, receiver) = mpsc::channel(HISTORY_CHUNKS_MAX);
-    let job = Arc::clone(&shared);
+    let task_shared = Arc::clone(&shared);
     shared.tasks.spawn_until_stop(async move {
         let _permit = permit;
-        let chunks = Chunks {
+        let chunks = ChunkWriter {
             sender,
             lines: Vec::new(),
         };
-        if write_lines(&job, (id, includes_domains), after, upto, chunks)
+        if write_lines(&task_shared, (id, includes_domains), after, upto, chunks)
             .await
             .is_none()
         {
@@ -92,12 +92,12 @@ fn after_index(query: &str) -> Result<u64, Failure> {
 }
 
 /// Buffers lines and sends them to the client in chunks.
-struct Chunks {
+struct ChunkWriter {
     sender: mpsc::Sender<Bytes>,
     lines: Vec<u8>,
 }
 
-impl Chunks {
+impl ChunkWriter {
     /// Returns `None` if the client has disconnected or stalled.
     async fn line(&mut self, line: &HistoryLine<Box<RawValue>>) -> Option<()> {
         if let Err(error) = serde_json::to_writer(&mut self.lines, line) {
@@ -124,7 +124,7 @@ async fn write_lines(
     filter: (Uuid, bool),
     after_index: u64,
     upto: Cursor,
-    mut chunks: Chunks,
+    mut chunks: ChunkWriter,
 ) -> Option<()> {
     let partition: PartitionId = upto.partition;
     let node = shared.node().ok()?;

@@ -102,10 +102,10 @@ pub(super) async fn move_leader(
 ) -> HttpResult {
     let partition = http::partition(&id)?;
     let node = node_id(&node)?;
-    let order = LeaderCommand::TransferTo(node);
+    let command = LeaderCommand::TransferTo(node);
     let moving = shared
         .node()?
-        .order_leader(partition, order, shared.grid.deadline());
+        .order_leader(partition, command, shared.grid.deadline());
     moving.await.map_err(|error| match error {
         OperationError::Failed(reason) => Failure::bad_request(reason),
         error => error.into(),

@@ -20,7 +20,7 @@ pub struct NewOperator {
     read_only: bool,
 }
 
-pub(super) async fn own(Extension(operator): Extension<Operator>) -> HttpResult {
+pub(super) async fn whoami(Extension(operator): Extension<Operator>) -> HttpResult {
     ok(&operator)
 }
 
@@ -29,7 +29,7 @@ pub(super) async fn routes(shared: SharedState) -> HttpResult {
     ok(&json!({"routes": routes}))
 }
 
-/// Lists this node's copy, so it needs no quorum.
+/// Lists this node's copy of the operators, so it needs no quorum.
 pub(super) async fn list(shared: SharedState) -> HttpResult {
     let list = shared.admin()?.operators.borrow().clone();
     let operators = list.records().iter().map(|record| {

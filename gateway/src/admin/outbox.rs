@@ -29,7 +29,7 @@ const FAILING_MAX: usize = 100;
 pub(crate) const OPEN: &str = "open_jobs";
 pub(crate) const FAILING: &str = "failing_jobs";
 /// The jobs of a slower node are left out.
-const NODE_WAIT: Duration = Duration::from_secs(2);
+const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Serialize)]
 pub(crate) struct OpenJob {
@@ -67,7 +67,7 @@ pub(super) struct ListOptions {
 pub(super) async fn list(shared: SharedState, Query(options): Query<ListOptions>) -> HttpResult {
     let node = shared.node()?;
     if options.all {
-        let (nodes, deadline) = (node.reachable_nodes(), Instant::now() + NODE_WAIT);
+        let (nodes, deadline) = (node.reachable_nodes(), Instant::now() + NODE_TIMEOUT);
         let fetches = nodes.clone().into_iter();
         let lists = join_all(fetches.map(|other| node.fetch(other, OPEN, deadline))).await;
         let lists = lists.into_iter();
@@ -77,7 +77,7 @@ pub(super) async fn list(shared: SharedState, Query(options): Query<ListOptions>
     if !options.failing {
         return ok(&open_jobs(&shared, node));
     }
-    let deadline = Instant::now() + NODE_WAIT;
+    let deadline = Instant::now() + NODE_TIMEOUT;
     let fetches = node.reachable_nodes().into_iter();
     let lists = join_all(fetches.map(|other| node.fetch(other, FAILING, deadline))).await;
     let lists = lists.into_iter().flatten();
@@ -174,8 +174,8 @@ pub(super) async fn act_on_job(
             return Err(Failure::bad_request("the step is retry, suspend, drop or release").into());
         }
     };
-    let order = LeaderCommand::UpdateJob(update);
-    let ordered = node.order_leader(partition, order, shared.grid.deadline());
-    ordered.await?;
+    let command = LeaderCommand::UpdateJob(update);
+    let updating = node.order_leader(partition, command, shared.grid.deadline());
+    updating.await?;
     ok(&serde_json::json!({}))
 }

@@ -69,8 +69,8 @@ pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOption
     }
     let retried = jobs.len();
     let retries = stream::iter(jobs).map(|(partition, number)| {
-        let order = LeaderCommand::UpdateJob(JobUpdate::Retry { number });
-        node.order_leader(partition, order, shared.grid.deadline())
+        let command = LeaderCommand::UpdateJob(JobUpdate::Retry { number });
+        node.order_leader(partition, command, shared.grid.deadline())
     });
     let results = retries.buffer_unordered(RETRIES_AT_A_TIME);
     let all = results.try_for_each(async |_| Ok(())).await;

@@ -55,14 +55,14 @@ pub(crate) fn routes() -> AdminRoutes<Arc<Shared>> {
         .change("/feature-level/raise", feature_level::raise_to_newest)
         .change("/clock/confirm", clock::confirm)
         .change("/sessions/{user}/revoke", sessions::revoke)
-        .read("/operator", operators::own)
+        .read("/operator", operators::whoami)
         .read("/routes", operators::routes)
         .read("/operators", operators::list)
         // An operator who could add another would outlast their own revocation, and act under any name.
         .admin_only("/operators/{name}/add", operators::add)
         .admin_only("/operators/{name}/revoke", operators::revoke)
         .merge(units::routes())
-        // The released paths of some routes above.
+        // Aliases of routes above, under their paths in earlier releases.
         .read("/errands", outbox::list)
         .change("/errands/{partition}/{number}/{step}", outbox::act_on_job)
         .read("/letters", messages::list)

@@ -72,8 +72,8 @@ fn agree(replicas: &[(NodeId, Option<ReplicaDigest>)]) -> bool {
         .iter()
         .filter_map(|(_, digest)| digest.as_ref())
         .collect();
-    known.iter().enumerate().all(|(place, one)| {
-        known[place + 1..].iter().all(|other| {
+    known.iter().enumerate().all(|(index, one)| {
+        known[index + 1..].iter().all(|other| {
             one.applied_index != other.applied_index
                 || (one.running_hash == other.running_hash && one.digest == other.digest)
         })

@@ -1,4 +1,4 @@
-//! Admin routes for the deadlines, messages and job results that are suspended after a skip.
+//! Admin routes for the deadlines, messages and job results that are suspended after an operator skips a log entry.
 
 use std::time::{Duration, Instant};
 

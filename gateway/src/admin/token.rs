@@ -30,9 +30,9 @@ impl AdminToken {
         let mut bytes = [0; DIGITS / 2];
         getrandom::fill(&mut bytes).map_err(|error| std::io::Error::other(error.to_string()))?;
         let mut digits = [0; DIGITS];
-        for (place, byte) in bytes.into_iter().enumerate() {
-            digits[2 * place] = HEX[usize::from(byte >> 4)];
-            digits[2 * place + 1] = HEX[usize::from(byte & 15)];
+        for (index, byte) in bytes.into_iter().enumerate() {
+            digits[2 * index] = HEX[usize::from(byte >> 4)];
+            digits[2 * index + 1] = HEX[usize::from(byte & 15)];
         }
         Ok(Self(digits))
     }
@@ -86,11 +86,11 @@ mod tests {
         assert!(token.matches(&text));
         assert!(token.matches(&text.to_uppercase()));
         assert!(AdminToken::parse(&format!(" {text}\n")).is_ok());
-        for place in 0..DIGITS {
+        for index in 0..DIGITS {
             let mut other = text.clone().into_bytes();
-            other[place] = if other[place] == b'0' { b'1' } else { b'0' };
+            other[index] = if other[index] == b'0' { b'1' } else { b'0' };
             let other = String::from_utf8(other).expect("digits");
-            assert!(!token.matches(&other), "digit {place}");
+            assert!(!token.matches(&other), "digit {index}");
         }
         for wrong in ["", "00", &"g".repeat(DIGITS), &"0".repeat(DIGITS + 1)] {
             assert_eq!(AdminToken::parse(wrong).err(), Some(AdminTokenError));

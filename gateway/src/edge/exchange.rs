@@ -24,7 +24,7 @@ use tokio::sync::Notify;
 use tokio::time::Sleep;
 
 use super::Peer;
-use super::table::OpenConnection;
+use super::table::ConnectionSlot;
 
 /// The state of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ enum Stage {
 
 #[derive(Debug)]
 pub(crate) struct Exchanges {
-    slot: Option<Arc<OpenConnection>>,
+    slot: Option<Arc<ConnectionSlot>>,
     stage: Mutex<Stage>,
     eviction: Arc<Notify>,
 }
@@ -76,7 +76,7 @@ impl Exchanges {
     }
 
     /// Marks the connection idle once its response is flushed.
-    fn written(&self) {
+    fn on_flushed(&self) {
         let mut stage = self.stage.lock();
         if *stage == Stage::Answered
             && let Some(slot) = &self.slot
@@ -209,7 +209,7 @@ impl<I: AsyncWrite + Unpin> AsyncWrite for TimedSocket<I> {
         let flushed = Pin::new(&mut self.inner).poll_flush(cx);
         if matches!(flushed, Poll::Ready(Ok(()))) {
             self.write_timer = None;
-            self.exchanges.written();
+            self.exchanges.on_flushed();
         }
         self.with_timeout(cx, flushed)
     }

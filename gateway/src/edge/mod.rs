@@ -40,20 +40,20 @@ use crate::protocol::code::ErrorCode;
 use handshakes::Handshakes;
 pub(crate) use rate::{Rate, RateLimit};
 pub(crate) use rng::Rng;
-use table::{Limiters, OpenConnection, Table};
+use table::{Limiters, ConnectionSlot, Table};
 
 /// The retry delay for an address or user with too many connections. One may have closed by then.
 pub(crate) const SLOT_RETRY_AFTER_MS: u64 = 1_000;
 /// The burst of log replays that one address may cause.
 const ADDRESS_REPLAYS_MAX: u64 = 16;
 /// After the burst, an address gets one replay per interval.
-const ADDRESS_REPLAY_PAUSE: Duration = Duration::from_secs(2);
+const ADDRESS_REPLAY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Logouts per address. The grid keeps each revocation for the lifetime of a token, and has room for a limited number.
 const LOGOUTS: RateLimit = RateLimit::burst(1_000, Duration::from_secs(60));
 /// After its burst, an address gets one login and one code per interval.
-const LOGIN_PAUSE: Duration = Duration::from_secs(1);
-const ADDRESS_REPLAYS: RateLimit = RateLimit::burst(ADDRESS_REPLAYS_MAX, ADDRESS_REPLAY_PAUSE);
+const LOGIN_INTERVAL: Duration = Duration::from_secs(1);
+const ADDRESS_REPLAYS: RateLimit = RateLimit::burst(ADDRESS_REPLAYS_MAX, ADDRESS_REPLAY_INTERVAL);
 
 /// The limit that was exceeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ enum ExceededLimit {
     AddressLogouts,
     /// Requests for one-time codes.
     AddressCodes,
-    AddressGuesses,
+    AddressLogins,
     AddressReplays,
     UserSockets,
     UserRequests,
@@ -104,7 +104,7 @@ impl ExceededLimit {
             "too many codes were requested from your address",
         ),
         (
-            Self::AddressGuesses,
+            Self::AddressLogins,
             "address",
             "logins",
             "too many logins from your address",
@@ -134,14 +134,14 @@ impl ExceededLimit {
 #[derive(Clone, Debug)]
 pub struct Peer {
     pub address: IpAddr,
-    slot: Option<Arc<OpenConnection>>,
+    slot: Option<Arc<ConnectionSlot>>,
 }
 
 /// The rate limit that one WebSocket's messages count against, and the connection slots that it holds.
 #[derive(Debug, Default)]
 pub struct Quota {
     /// Held only to be released on drop.
-    _slots: [Option<OpenConnection>; 2],
+    _slots: [Option<ConnectionSlot>; 2],
     charged_to: Option<(Arc<Limiters>, RateLimit, ExceededLimit)>,
 }
 
@@ -160,7 +160,7 @@ pub struct Edge {
     pub(crate) handshakes: Arc<Handshakes>,
     pub rng: Rng,
     started: Instant,
-    refused: [Counter; ExceededLimit::ALL.len()],
+    rejections: [Counter; ExceededLimit::ALL.len()],
 }
 
 impl std::fmt::Debug for Edge {
@@ -195,14 +195,14 @@ impl Edge {
             address_connections_max: edge.address_connections_max,
             address_connects: RateLimit::per_s(edge.address_connects_per_s),
             address_requests: RateLimit::per_s(edge.address_requests_per_s),
-            address_logins: RateLimit::burst(edge.address_logins_max.into(), LOGIN_PAUSE),
-            address_codes: RateLimit::burst(edge.address_codes_max.into(), LOGIN_PAUSE),
+            address_logins: RateLimit::burst(edge.address_logins_max.into(), LOGIN_INTERVAL),
+            address_codes: RateLimit::burst(edge.address_codes_max.into(), LOGIN_INTERVAL),
             user_sockets_max: edge.user_sockets_max,
             user_requests: RateLimit::per_s(edge.user_requests_per_s),
             handshakes: Handshakes::new(edge.handshakes_max),
             rng: Rng::new(seed),
             started: Instant::now(),
-            refused: ExceededLimit::ALL.map(|(_, by, what, _)| {
+            rejections: ExceededLimit::ALL.map(|(_, by, what, _)| {
                 metrics::counter!("gateway_limited_total", "by" => by, "what" => what)
             }),
         }
@@ -221,22 +221,22 @@ impl Edge {
         self.proxies.iter().any(|proxy| proxy.contains(address))
     }
 
-    fn refuse(&self, excess: ExceededLimit, retry_after_ms: u64) -> Failure {
-        self.refused[excess as usize].increment(1);
-        let (_, _, _, text) = ExceededLimit::ALL[excess as usize];
+    fn reject(&self, exceeded: ExceededLimit, retry_after_ms: u64) -> Failure {
+        self.rejections[exceeded as usize].increment(1);
+        let (_, _, _, text) = ExceededLimit::ALL[exceeded as usize];
         Failure::retry_after(ErrorCode::RateLimited, text, retry_after_ms)
     }
 
     /// Takes a connection slot of an address, subject to its connect rate.
-    fn slot(&self, address: IpAddr) -> Result<OpenConnection, Failure> {
+    fn slot(&self, address: IpAddr) -> Result<ConnectionSlot, Failure> {
         let now_ns = self.now_ns();
         let limiters = self.addresses.limiters(key_of(address), now_ns);
         limiters
             .connects
             .take(self.address_connects, now_ns)
-            .map_err(|wait_ms| self.refuse(ExceededLimit::AddressConnects, wait_ms))?;
+            .map_err(|wait_ms| self.reject(ExceededLimit::AddressConnects, wait_ms))?;
         let slot = limiters.open(self.address_connections_max);
-        slot.ok_or_else(|| self.refuse(ExceededLimit::AddressConnections, SLOT_RETRY_AFTER_MS))
+        slot.ok_or_else(|| self.reject(ExceededLimit::AddressConnections, SLOT_RETRY_AFTER_MS))
     }
 
     /// Admits a connection. A client behind a trusted proxy is counted later, when a request gives its address.
@@ -257,7 +257,7 @@ impl Edge {
         };
         let requests = &slot.limiters().requests;
         let taken = requests.take_many(cost, self.address_requests, self.now_ns());
-        taken.map_err(|wait_ms| self.refuse(ExceededLimit::AddressRequests, wait_ms))
+        taken.map_err(|wait_ms| self.reject(ExceededLimit::AddressRequests, wait_ms))
     }
 
     /// Charges `cost` requests to the user.
@@ -270,7 +270,7 @@ impl Edge {
         let taken = limiters
             .requests
             .take_many(cost, self.user_requests, now_ns);
-        taken.map_err(|wait_ms| self.refuse(ExceededLimit::UserRequests, wait_ms))
+        taken.map_err(|wait_ms| self.reject(ExceededLimit::UserRequests, wait_ms))
     }
 
     /// Charges the client's address for work that a request causes beyond its cost.
@@ -290,7 +290,7 @@ impl Edge {
 
     /// Charges a login attempt, an account change or an account lookup to the caller's address.
     pub fn charge_login_attempt(&self, caller: &Caller) -> Result<(), Failure> {
-        self.charge(caller.address, 1, ExceededLimit::AddressGuesses)
+        self.charge(caller.address, 1, ExceededLimit::AddressLogins)
     }
 
     /// Charges a log replay, for a client that resumes from an old cursor, to its address.
@@ -299,21 +299,21 @@ impl Edge {
     }
 
     /// Takes tokens from the address's bucket for a rate limit.
-    fn charge(&self, client: IpAddr, count: u64, excess: ExceededLimit) -> Result<(), Failure> {
+    fn charge(&self, client: IpAddr, count: u64, exceeded: ExceededLimit) -> Result<(), Failure> {
         if self.is_exempt(client) {
             return Ok(());
         }
         let now_ns = self.now_ns();
         let limiters = self.addresses.limiters(key_of(client), now_ns);
-        let (rate, limit) = match excess {
+        let (rate, limit) = match exceeded {
             ExceededLimit::AddressLogouts => (&limiters.logouts, LOGOUTS),
             ExceededLimit::AddressCodes => (&limiters.codes, self.address_codes),
-            ExceededLimit::AddressGuesses => (&limiters.guesses, self.address_logins),
+            ExceededLimit::AddressLogins => (&limiters.logins, self.address_logins),
             ExceededLimit::AddressReplays => (&limiters.replays, ADDRESS_REPLAYS),
             _ => (&limiters.requests, self.address_requests),
         };
         let taken = rate.take_many(count, limit, now_ns);
-        taken.map_err(|wait_ms| self.refuse(excess, wait_ms))
+        taken.map_err(|wait_ms| self.reject(exceeded, wait_ms))
     }
 
     /// Admits a WebSocket.
@@ -338,7 +338,7 @@ impl Edge {
         let limiters = self.users.limiters(caller.user.0.as_u128(), self.now_ns());
         let slot = limiters
             .open(self.user_sockets_max)
-            .ok_or_else(|| self.refuse(ExceededLimit::UserSockets, SLOT_RETRY_AFTER_MS))?;
+            .ok_or_else(|| self.reject(ExceededLimit::UserSockets, SLOT_RETRY_AFTER_MS))?;
         Ok(Quota {
             _slots: [forwarded, Some(slot)],
             charged_to: Some((limiters, self.user_requests, ExceededLimit::UserRequests)),
@@ -347,12 +347,12 @@ impl Edge {
 
     /// Charges a WebSocket message as `cost` requests.
     pub fn message(&self, quota: &Quota, cost: u64, received: Instant) -> Result<(), Failure> {
-        let Some((limiters, limit, excess)) = &quota.charged_to else {
+        let Some((limiters, limit, exceeded)) = &quota.charged_to else {
             return Ok(());
         };
         let now_ns = received.saturating_duration_since(self.started).as_nanos() as u64;
         let taken = limiters.requests.take_many(cost, *limit, now_ns);
-        taken.map_err(|wait_ms| self.refuse(*excess, wait_ms))
+        taken.map_err(|wait_ms| self.reject(*exceeded, wait_ms))
     }
 }
 
@@ -374,8 +374,8 @@ mod tests {
 
     #[test]
     fn the_order_of_the_counters_is_that_of_the_enum() {
-        for (slot, (excess, ..)) in ExceededLimit::ALL.into_iter().enumerate() {
-            assert_eq!(excess as usize, slot);
+        for (slot, (exceeded, ..)) in ExceededLimit::ALL.into_iter().enumerate() {
+            assert_eq!(exceeded as usize, slot);
         }
     }
 

@@ -11,34 +11,34 @@ use std::time::Duration;
 const BURST_S: u64 = 5;
 const NANOS_PER_S: u64 = 1_000_000_000;
 
-/// How fast a [`Rate`] refills and how much it holds.
+/// How fast a token bucket refills and how much it holds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RateLimit {
-    price_ns: u64,
+    cost_ns: u64,
     burst_ns: u64,
 }
 
 impl RateLimit {
     /// `count` tokens a second, with a burst of at least one.
     pub(crate) fn per_s(count: u64) -> Self {
-        let price_ns = (NANOS_PER_S / count.max(1)).max(1);
+        let cost_ns = (NANOS_PER_S / count.max(1)).max(1);
         Self {
-            price_ns,
-            burst_ns: price_ns.max(BURST_S * NANOS_PER_S),
+            cost_ns,
+            burst_ns: cost_ns.max(BURST_S * NANOS_PER_S),
         }
     }
 
     /// A burst of `count` tokens, then one per `pause`.
     pub(crate) const fn burst(count: u64, pause: Duration) -> Self {
-        let price_ns = pause.as_nanos() as u64;
+        let cost_ns = pause.as_nanos() as u64;
         Self {
-            price_ns,
-            burst_ns: count * price_ns,
+            cost_ns,
+            burst_ns: count * cost_ns,
         }
     }
 }
 
-/// Starts full.
+/// A token bucket, which starts full.
 #[derive(Debug, Default)]
 pub(crate) struct Rate {
     full_at_ns: AtomicU64,
@@ -58,8 +58,8 @@ impl Rate {
     /// # Errors
     /// The time in ms until enough tokens are available.
     pub(crate) fn take_many(&self, count: u64, limit: RateLimit, now_ns: u64) -> Result<(), u64> {
-        let price_ns = limit.price_ns.saturating_mul(count).min(limit.burst_ns);
-        let next_ns = |full_at_ns: u64| full_at_ns.max(now_ns).saturating_add(price_ns);
+        let cost_ns = limit.cost_ns.saturating_mul(count).min(limit.burst_ns);
+        let next_ns = |full_at_ns: u64| full_at_ns.max(now_ns).saturating_add(cost_ns);
         let excess_ns = |full_at_ns| (next_ns(full_at_ns) - now_ns).saturating_sub(limit.burst_ns);
         let take = |full_at_ns| (excess_ns(full_at_ns) == 0).then(|| next_ns(full_at_ns));
         self.full_at_ns

@@ -31,7 +31,7 @@ pub(crate) struct Limiters {
     pub(super) requests: Rate,
     pub(super) logouts: Rate,
     pub(super) codes: Rate,
-    pub(super) guesses: Rate,
+    pub(super) logins: Rate,
     pub(super) replays: Rate,
 }
 
@@ -45,7 +45,7 @@ struct Idle {
 impl Limiters {
     /// Takes one of `max` connection slots. If all are taken, evicts the connection that has been idle longest, or
     /// returns `None` if none is idle.
-    pub(super) fn open(self: &Arc<Self>, max: usize) -> Option<OpenConnection> {
+    pub(super) fn open(self: &Arc<Self>, max: usize) -> Option<ConnectionSlot> {
         let has_room = self
             .open
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |open| {
@@ -58,7 +58,7 @@ impl Limiters {
             self.open.fetch_add(1, Ordering::Relaxed);
             idle.notify_one();
         }
-        Some(OpenConnection(Arc::clone(self)))
+        Some(ConnectionSlot(Arc::clone(self)))
     }
 
     fn is_unused(&self, now_ns: u64) -> bool {
@@ -67,7 +67,7 @@ impl Limiters {
             &self.requests,
             &self.logouts,
             &self.codes,
-            &self.guesses,
+            &self.logins,
             &self.replays,
         ];
         rates.iter().all(|rate| rate.is_full(now_ns))
@@ -76,9 +76,9 @@ impl Limiters {
 
 /// A connection slot, released on drop.
 #[derive(Debug)]
-pub(crate) struct OpenConnection(Arc<Limiters>);
+pub(crate) struct ConnectionSlot(Arc<Limiters>);
 
-impl OpenConnection {
+impl ConnectionSlot {
     pub(super) fn limiters(&self) -> &Arc<Limiters> {
         &self.0
     }
@@ -98,7 +98,7 @@ impl OpenConnection {
     }
 }
 
-impl Drop for OpenConnection {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         self.0.open.fetch_sub(1, Ordering::Relaxed);
     }

@@ -150,11 +150,11 @@ mod tests {
 
     #[test]
     fn tables_are_in_the_order_of_their_enums() {
-        for (place, (kind, _)) in RequestKind::all(["a", "b"].into_iter()).iter().enumerate() {
-            assert_eq!(kind.number(), place);
+        for (index, (kind, _)) in RequestKind::all(["a", "b"].into_iter()).iter().enumerate() {
+            assert_eq!(kind.number(), index);
         }
-        for (place, code) in ErrorCode::PLATFORM.into_iter().enumerate() {
-            assert_eq!(code.spec().0, place);
+        for (index, code) in ErrorCode::PLATFORM.into_iter().enumerate() {
+            assert_eq!(code.spec().0, index);
         }
     }
 }

@@ -20,7 +20,7 @@ pub enum RequestKind {
 
 impl RequestKind {
     /// The kinds other than calls, with their labels.
-    const OWN: [(Self, &'static str); 9] = [
+    const BUILT_IN: [(Self, &'static str); 9] = [
         (Self::Subscribe, "subscribe"),
         (Self::Unsubscribe, "unsubscribe"),
         (Self::Ping, "ping"),
@@ -37,16 +37,16 @@ impl RequestKind {
         let calls = calls
             .enumerate()
             .map(|(number, name)| (Self::Call(number), name));
-        Self::OWN.into_iter().chain(calls).collect()
+        Self::BUILT_IN.into_iter().chain(calls).collect()
     }
 
     /// The kind's index in [`Self::all`].
     pub fn number(self) -> usize {
         match self {
-            Self::Call(number) => Self::OWN.len() + number,
-            own => Self::OWN
+            Self::Call(number) => Self::BUILT_IN.len() + number,
+            built_in => Self::BUILT_IN
                 .iter()
-                .take_while(|(kind, _)| *kind != own)
+                .take_while(|(kind, _)| *kind != built_in)
                 .count(),
         }
     }

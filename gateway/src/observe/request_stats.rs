@@ -62,12 +62,12 @@ pub struct ServedRequests {
 #[derive(Debug)]
 pub(crate) struct RequestStats {
     bounds_ms: Vec<u32>,
-    kinds: Vec<Sums>,
+    kinds: Vec<KindCounters>,
     rejected: AtomicU64,
 }
 
 #[derive(Debug)]
-struct Sums {
+struct KindCounters {
     kind: RequestKind,
     name: &'static str,
     failed: AtomicU64,
@@ -95,14 +95,14 @@ impl RequestStats {
         bounds_ms.push(objectives.latency_ms);
         bounds_ms.sort_unstable();
         bounds_ms.dedup();
-        let sums = |&(kind, name): &_| Sums {
+        let counters = |&(kind, name): &_| KindCounters {
             kind,
             name,
             failed: AtomicU64::new(0),
             answered: bounds_ms.iter().map(|_| AtomicU64::new(0)).collect(),
         };
         Self {
-            kinds: kinds.iter().map(sums).collect(),
+            kinds: kinds.iter().map(counters).collect(),
             bounds_ms,
             rejected: AtomicU64::new(0),
         }
@@ -110,18 +110,18 @@ impl RequestStats {
 
     /// Counts a finished request by its error code, if any.
     pub(crate) fn count(&self, kind: RequestKind, code: Option<ErrorCode>, took: Duration) {
-        let Some(sums) = self.kinds.get(kind.number()) else {
+        let Some(counters) = self.kinds.get(kind.number()) else {
             return;
         };
         let sum = if code.is_some_and(ErrorCode::is_server_error) {
-            Some(&sums.failed)
+            Some(&counters.failed)
         } else {
             if code.is_some() && has_objective(kind) {
                 self.rejected.fetch_add(1, Ordering::Relaxed);
             }
             let is_slower = |bound: &u32| Duration::from_millis((*bound).into()) < took;
-            let place = self.bounds_ms.partition_point(is_slower);
-            sums.answered.get(place).or(sums.answered.last())
+            let bucket = self.bounds_ms.partition_point(is_slower);
+            counters.answered.get(bucket).or(counters.answered.last())
         };
         if let Some(sum) = sum {
             sum.fetch_add(1, Ordering::Relaxed);
@@ -135,9 +135,9 @@ impl RequestStats {
             answered: self.bounds_ms.iter().map(|bound| (*bound, 0)).collect(),
             ..Activity::default()
         };
-        for sums in self.kinds.iter().filter(|sums| has_objective(sums.kind)) {
-            totals.failed += sums.failed.load(Ordering::Relaxed);
-            for ((_, total), sum) in totals.answered.iter_mut().zip(&sums.answered) {
+        for counters in self.kinds.iter().filter(|counters| has_objective(counters.kind)) {
+            totals.failed += counters.failed.load(Ordering::Relaxed);
+            for ((_, total), sum) in totals.answered.iter_mut().zip(&counters.answered) {
                 *total += sum.load(Ordering::Relaxed);
             }
         }
@@ -152,13 +152,13 @@ impl RequestStats {
 
     /// The totals so far, always for the same kinds in the same order.
     pub(crate) fn read(&self) -> Vec<ServedRequests> {
-        let kinds = self.kinds.iter().filter(|sums| has_objective(sums.kind));
-        let read = |sums: &Sums| {
-            let answered = sums.answered.iter();
+        let kinds = self.kinds.iter().filter(|counters| has_objective(counters.kind));
+        let read = |counters: &KindCounters| {
+            let answered = counters.answered.iter();
             let answered = answered.map(|sum| sum.load(Ordering::Relaxed));
             ServedRequests {
-                kind: sums.name,
-                failed: sums.failed.load(Ordering::Relaxed),
+                kind: counters.name,
+                failed: counters.failed.load(Ordering::Relaxed),
                 answered: self.bounds_ms.iter().copied().zip(answered).collect(),
             }
         };

@@ -43,12 +43,12 @@ fn parse(text: &str) -> Option<(SpanContext, bool)> {
         u128::from_str_radix(parts.next().filter(is_hex)?, 16).ok()
     };
     let (version, trace_id, span_id, flags) = (field(2)?, field(32)?, field(16)?, field(2)?);
-    let ends_well = rest.is_empty() || version > 0 && rest.starts_with('-');
+    let has_valid_suffix = rest.is_empty() || version > 0 && rest.starts_with('-');
     let context = SpanContext {
         trace_id,
         span_id: u64::try_from(span_id).ok()?,
     };
-    (version != 0xff && trace_id != 0 && span_id != 0 && ends_well)
+    (version != 0xff && trace_id != 0 && span_id != 0 && has_valid_suffix)
         .then_some((context, flags & 1 == 1))
 }
 
@@ -72,14 +72,14 @@ impl Tracer {
             return None;
         }
         let parent = traceparent().and_then(parse);
-        let is_drawn =
+        let is_randomly_sampled =
             || self.sample_one_in > 0 && rng.unique().is_multiple_of(self.sample_one_in.into());
-        let deciding = parent.filter(|_| self.parent_based);
-        if !deciding.map_or_else(is_drawn, |(_, is_sampled)| is_sampled) {
+        let deciding_parent = parent.filter(|_| self.parent_based);
+        if !deciding_parent.map_or_else(is_randomly_sampled, |(_, is_sampled)| is_sampled) {
             return None;
         }
         let start = Instant::now();
-        self.spend(start).then(|| RequestSpan {
+        self.take_budget(start).then(|| RequestSpan {
             context: parent.map_or_else(SpanContext::root, |(parent, _)| parent.child()),
             parent_id: parent.map(|(parent, _)| parent.span_id),
             start,
@@ -87,7 +87,7 @@ impl Tracer {
     }
 
     /// Any client can ask for a trace, so their rate is limited.
-    fn spend(&self, now: Instant) -> bool {
+    fn take_budget(&self, now: Instant) -> bool {
         let mut budget = self.budget.lock();
         if now.saturating_duration_since(budget.0) >= Duration::from_secs(1) {
             *budget = (now, 0);
@@ -160,7 +160,7 @@ mod tests {
     fn traces_are_limited_each_second() {
         let tracer = Tracer::new(&TracingSettings::default());
         let now = tracer.budget.lock().0;
-        assert_eq!((0..1_000).filter(|_| tracer.spend(now)).count(), 100);
-        assert!(tracer.spend(now + Duration::from_secs(1)));
+        assert_eq!((0..1_000).filter(|_| tracer.take_budget(now)).count(), 100);
+        assert!(tracer.take_budget(now + Duration::from_secs(1)));
     }
 }

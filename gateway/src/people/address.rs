@@ -31,12 +31,12 @@ pub(super) fn client_address(
     if !is_trusted(address) {
         return address;
     }
-    for before in forwarded_last_first(headers).into_iter().take(HOPS_MAX) {
+    for hop in forwarded_last_first(headers).into_iter().take(HOPS_MAX) {
         // A trusted proxy did not report its peer, so the proxy is the last known hop.
-        let Some(before) = before else {
+        let Some(hop) = hop else {
             break;
         };
-        address = before;
+        address = hop;
         if !is_trusted(address) {
             break;
         }
@@ -60,13 +60,13 @@ fn forwarded_last_first(headers: &HeaderMap) -> Vec<Option<IpAddr>> {
     if headers.contains_key(FORWARDED_FOR) {
         let entries = texts(FORWARDED_FOR).flat_map(|text| {
             let entries = text.rsplit(',').take(HOPS_MAX);
-            entries.map(address_of).collect::<Vec<_>>()
+            entries.map(parse_node).collect::<Vec<_>>()
         });
         return entries.collect();
     }
     let elements = texts(FORWARDED).flat_map(|text| {
         let elements = split_from_end(&text, b',').into_iter().take(HOPS_MAX);
-        elements.map(for_of).collect::<Vec<_>>()
+        elements.map(parse_for_parameter).collect::<Vec<_>>()
     });
     elements.collect()
 }
@@ -76,12 +76,12 @@ fn forwarded_last_first(headers: &HeaderMap) -> Vec<Option<IpAddr>> {
 fn split_from_end(text: &str, separator: u8) -> Vec<&str> {
     let mut parts = Vec::new();
     let (mut is_quoted, mut end) = (false, text.len());
-    for (place, byte) in text.bytes().enumerate().rev() {
+    for (index, byte) in text.bytes().enumerate().rev() {
         if byte == b'"' {
             is_quoted = !is_quoted;
         } else if byte == separator && !is_quoted {
-            parts.push(&text[place + 1..end]);
-            end = place;
+            parts.push(&text[index + 1..end]);
+            end = index;
         }
     }
     parts.push(&text[..end]);
@@ -89,16 +89,16 @@ fn split_from_end(text: &str, separator: u8) -> Vec<&str> {
 }
 
 /// The address after `for=` in an element of `Forwarded`.
-fn for_of(element: &str) -> Option<IpAddr> {
+fn parse_for_parameter(element: &str) -> Option<IpAddr> {
     let pairs = split_from_end(element, b';').into_iter();
     let mut pairs = pairs.filter_map(|pair| pair.split_once('='));
     let (_, node) = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case("for"))?;
-    address_of(node)
+    parse_node(node)
 }
 
 /// Parses a node's address: bare, with a port, in brackets or in quotes. Returns `None` for `unknown`, an obfuscated
 /// name such as `_hidden`, and anything else.
-fn address_of(node: &str) -> Option<IpAddr> {
+fn parse_node(node: &str) -> Option<IpAddr> {
     let node = node.trim().trim_matches('"');
     let bare = || node.parse::<IpAddr>().ok();
     let with_port = || Some(node.parse::<SocketAddr>().ok()?.ip());

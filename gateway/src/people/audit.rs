@@ -100,7 +100,7 @@ impl Audit {
     }
 
     /// Records a request from a disallowed origin. `origin` is untrusted input.
-    pub(super) fn refused_origin(&self, address: IpAddr, origin: &str) {
+    pub(super) fn record_origin_rejection(&self, address: IpAddr, origin: &str) {
         if let Some(left_out) = self.admit_rejection(Instant::now()) {
             let origin: String = origin.chars().take(ORIGIN_CHARS_MAX).collect();
             tracing::info!(target: AUDIT_LOG, event = "refusal", action = "origin", outcome = "forbidden", origin, %address, left_out);

@@ -36,9 +36,9 @@ pub enum Permission {
 }
 
 /// An anonymous caller.
-const GUEST: u16 = 1 << 4;
+const ANONYMOUS: u16 = 1 << 4;
 /// An authenticated caller, with any roles.
-const KNOWN: u16 = 1 << 5;
+const AUTHENTICATED: u16 = 1 << 5;
 const BIDDER: u16 = Role::Bidder as u16;
 const BUYER: u16 = Role::Buyer as u16;
 const HOST: u16 = Role::Host as u16;
@@ -48,9 +48,9 @@ const STAFF: u16 = Role::Manager as u16 | Role::Admin as u16;
 impl Permission {
     const fn roles(self) -> u16 {
         match self {
-            Self::Anybody | Self::Watcher => GUEST | KNOWN,
-            Self::Owner => KNOWN | HOLDER,
-            Self::Known => KNOWN,
+            Self::Anybody | Self::Watcher => ANONYMOUS | AUTHENTICATED,
+            Self::Owner => AUTHENTICATED | HOLDER,
+            Self::Known => AUTHENTICATED,
             Self::Bidder => BIDDER,
             Self::Buyer => BIDDER | BUYER,
             Self::Payer => BIDDER | BUYER | Role::Cashier as u16,
@@ -62,12 +62,12 @@ impl Permission {
 
     /// Whether guests who buy without an account are included.
     pub(crate) const fn has_buyers(self) -> bool {
-        self.roles() & (KNOWN | BUYER) != 0
+        self.roles() & (AUTHENTICATED | BUYER) != 0
     }
 
     /// Whether guests and plain accounts are excluded.
     pub const fn needs_staff_role(self) -> bool {
-        self.roles() & (GUEST | KNOWN | BIDDER | BUYER) == 0
+        self.roles() & (ANONYMOUS | AUTHENTICATED | BIDDER | BUYER) == 0
     }
 
     /// The error message for a caller who lacks the role.
@@ -113,10 +113,10 @@ impl Action {
 pub fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: bool) -> bool {
     let who = match caller.filter(|caller| !caller.is_guest) {
         None if action.who == Permission::Watcher && !guests_may_watch => return false,
-        None => GUEST,
+        None => ANONYMOUS,
         // A caller who came by an emailed link gets no other rights.
-        Some(caller) if caller.roles.has(Role::Holder) => GUEST | HOLDER,
-        Some(caller) => KNOWN | caller.roles.0,
+        Some(caller) if caller.roles.has(Role::Holder) => ANONYMOUS | HOLDER,
+        Some(caller) => AUTHENTICATED | caller.roles.0,
     };
     action.who.roles() & who != 0
 }
@@ -156,7 +156,7 @@ pub enum RoutePermission {
 
 /// Looks up a request's action by method and route pattern. Routes outside `/v1/` pass: probes and pages are public,
 /// and admin routes have their own guard.
-pub fn route_permission(method: &Method, pattern: &str, more: &[RouteRule]) -> RoutePermission {
+pub fn route_permission(method: &Method, pattern: &str, app_rules: &[RouteRule]) -> RoutePermission {
     if !pattern.starts_with("/v1/") {
         return RoutePermission::For(Action::SEE_PUBLIC);
     }
@@ -164,14 +164,14 @@ pub fn route_permission(method: &Method, pattern: &str, more: &[RouteRule]) -> R
         Method::HEAD => &Method::GET,
         _ => method,
     };
-    let is_below = |row: &str| {
+    let matches_wildcard = |row: &str| {
         row.strip_suffix('*')
             .is_some_and(|start| pattern.starts_with(start))
     };
     let mut rows = ROUTE_RULES
         .iter()
-        .chain(more)
-        .filter(|(_, row, _)| *row == pattern || is_below(row))
+        .chain(app_rules)
+        .filter(|(_, row, _)| *row == pattern || matches_wildcard(row))
         .peekable();
     if rows.peek().is_none() {
         return RoutePermission::Nobody;

@@ -68,7 +68,7 @@ impl Identity {
         grid: &Grid,
     ) -> Result<Self, KeysError> {
         let settings = &gateway.identity;
-        let own_origin = gateway.public_url.as_deref().and_then(origin::of_url);
+        let own_origin = gateway.public_url.as_deref().and_then(origin::from_url);
         // A container listens on all addresses, although only its host reaches the published port.
         let is_published_locally = own_origin
             .as_deref()
@@ -122,7 +122,7 @@ impl Identity {
         match self.verifier {
             Some(_) => Ok(()),
             None => loopback::check(uri, headers)
-                .map_err(|stranger| Failure::new(ErrorCode::Forbidden, stranger.text())),
+                .map_err(|not_local| Failure::new(ErrorCode::Forbidden, not_local.text())),
         }
     }
 
@@ -188,7 +188,7 @@ impl Identity {
             let origin = headers.get(header::ORIGIN).map(|origin| origin.as_bytes());
             let origin = String::from_utf8_lossy(origin.unwrap_or_default());
             self.audit
-                .refused_origin(self.address_of(peer, headers), &origin);
+                .record_origin_rejection(self.address_of(peer, headers), &origin);
         }
         is_allowed
     }
@@ -218,7 +218,7 @@ impl Identity {
             .and_then(|value| value.to_str().ok());
         let lists = in_header.into_iter().chain(in_url.as_deref());
         let names = lists.flat_map(|list| list.split(',')).map(str::trim);
-        // A claim never expires.
+        // Roles claimed in mode `trusted` have no token, so they never expire.
         caller.unit_roles = self.unit_roles.store(names, (0, u64::MAX));
         caller
     }
@@ -283,9 +283,9 @@ impl Identity {
             Some(ticket) => {
                 let caller = self.tickets.redeem(ticket, Instant::now());
                 let caller = caller.filter(|caller| !self.is_revoked(caller));
-                let is_of_other =
+                let is_other_user =
                     |caller: &Caller| by_header.is_some_and(|other| other.user != caller.user);
-                match caller.filter(|caller| !is_of_other(caller)) {
+                match caller.filter(|caller| !is_other_user(caller)) {
                     Some(caller) => Some(Caller { address, ..caller }),
                     None => return Err(self.audit.reject_token(address, TokenError::Ticket)),
                 }
@@ -365,9 +365,9 @@ impl Identity {
     /// The issue time for a user's new token: now, or the next second that no revocation covers.
     pub fn issuing_at_s(&self, user: UserId) -> u64 {
         let now_s = now_s();
-        let is_good = |at_s: &u64| !self.revocations.is_revoked_at(user.0, *at_s);
+        let is_unrevoked = |at_s: &u64| !self.revocations.is_revoked_at(user.0, *at_s);
         (now_s..now_s + ISSUED_AHEAD_S_MAX)
-            .find(is_good)
+            .find(is_unrevoked)
             .unwrap_or(now_s)
     }
 

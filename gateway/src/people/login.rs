@@ -71,14 +71,14 @@ impl Login {
             };
         };
         let client_id = settings.login_client.clone();
-        let place = settings.issuer.clone().zip(settings.login_origin());
+        let issuer_and_origin = settings.issuer.clone().zip(settings.login_origin());
         Self {
             mode: "token",
 
             guests_may_watch: settings.guests_may_watch,
             guests_may_buy,
             provider: client_id
-                .zip(place)
+                .zip(issuer_and_origin)
                 .map(|(client_id, (issuer, origin))| LoginProvider {
                     issuer,
                     client_id,

@@ -42,10 +42,10 @@ impl NotLocal {
 pub(super) fn check(uri: &Uri, headers: &HeaderMap) -> Result<(), NotLocal> {
     let mut hosts = headers.get_all(header::HOST).iter();
     let host = hosts.next();
-    let is_named = host.is_none_or(|host| host.to_str().is_ok_and(is_local))
+    let has_local_host = host.is_none_or(|host| host.to_str().is_ok_and(is_local))
         && hosts.next().is_none()
         && uri.authority().is_none_or(|at| is_local(at.as_str()));
-    if !is_named {
+    if !has_local_host {
         return Err(NotLocal::OtherHost);
     }
     let mut names = headers.keys().map(header::HeaderName::as_str);
@@ -58,8 +58,8 @@ pub(super) fn check(uri: &Uri, headers: &HeaderMap) -> Result<(), NotLocal> {
 /// Names that end with `.localhost` are never resolved by DNS (RFC 6761, section 6.3).
 fn is_local(authority: &str) -> bool {
     let host = host_of(authority);
-    let is_below = host.len() > 10 && host.to_ascii_lowercase().ends_with(".localhost");
-    is_loopback_host(host) || is_below
+    let is_localhost_subdomain = host.len() > 10 && host.to_ascii_lowercase().ends_with(".localhost");
+    is_loopback_host(host) || is_localhost_subdomain
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, header};
 use url::Url;
 
 /// The origin of a URL as browsers write it: in lower case, without a path or a default port.
-pub(super) fn of_url(url: &str) -> Option<String> {
+pub(super) fn from_url(url: &str) -> Option<String> {
     let origin = Url::parse(url).ok()?.origin();
     origin.is_tuple().then(|| origin.ascii_serialization())
 }
@@ -117,9 +117,9 @@ mod tests {
             ("http://127.0.0.1:7700", "http://127.0.0.1:7700"),
             ("http://[::1]:80", "http://[::1]"),
         ] {
-            assert_eq!(of_url(url).as_deref(), Some(origin));
+            assert_eq!(from_url(url).as_deref(), Some(origin));
         }
-        assert_eq!(of_url("data:text/html,a"), None);
+        assert_eq!(from_url("data:text/html,a"), None);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::cache::Cache;
 
 /// The cache's capacity, in users.
-const KNOWN_MAX: usize = 20_000;
+const USERS_MAX: usize = 20_000;
 /// Longer names and email addresses are ignored.
 const TEXT_BYTES_MAX: usize = 254;
 
@@ -27,7 +27,7 @@ pub(crate) struct ProfileClaimsCache(Cache<UserId, ProfileClaims>);
 
 impl Default for ProfileClaimsCache {
     fn default() -> Self {
-        Self(Cache::new(KNOWN_MAX))
+        Self(Cache::new(USERS_MAX))
     }
 }
 

@@ -32,27 +32,27 @@ type Secret = [u8; SECRET_BYTES];
 
 #[derive(Debug, Default)]
 struct TicketStore {
-    waiting: BTreeMap<Secret, (Caller, Instant)>,
+    unredeemed: BTreeMap<Secret, (Caller, Instant)>,
     /// In order of expiry. May include tickets that were redeemed.
     order: VecDeque<(Instant, Secret)>,
-    of_user: BTreeMap<UserId, usize>,
+    count_by_user: BTreeMap<UserId, usize>,
 }
 
 impl TicketStore {
     fn take(&mut self, secret: &Secret) -> Option<(Caller, Instant)> {
-        let (caller, until) = self.waiting.remove(secret)?;
-        if let Some(count) = self.of_user.get_mut(&caller.user) {
+        let (caller, expires_at) = self.unredeemed.remove(secret)?;
+        if let Some(count) = self.count_by_user.get_mut(&caller.user) {
             *count -= 1;
             if *count == 0 {
-                self.of_user.remove(&caller.user);
+                self.count_by_user.remove(&caller.user);
             }
         }
-        Some((caller, until))
+        Some((caller, expires_at))
     }
 
     fn drop_expired(&mut self, now: Instant) {
-        while let Some((until, secret)) = self.order.front().copied() {
-            if until > now && self.waiting.contains_key(&secret) {
+        while let Some((expires_at, secret)) = self.order.front().copied() {
+            if expires_at > now && self.unredeemed.contains_key(&secret) {
                 return;
             }
             self.order.pop_front();
@@ -64,7 +64,7 @@ impl TicketStore {
 #[derive(Debug)]
 pub(super) struct WsTickets {
     store: Mutex<TicketStore>,
-    life: Duration,
+    ttl: Duration,
 }
 
 /// A ticket as it is returned to the client. It must not be logged.
@@ -78,7 +78,7 @@ impl WsTickets {
     pub(super) fn new(life_s: u64) -> Self {
         Self {
             store: Mutex::default(),
-            life: Duration::from_secs(life_s),
+            ttl: Duration::from_secs(life_s),
         }
     }
 
@@ -92,30 +92,30 @@ impl WsTickets {
             .map_err(|_| Failure::new(ErrorCode::Internal, "the system has no random bytes"))?;
         let mut store = self.store.lock();
         store.drop_expired(now);
-        let unused = store.of_user.get(&caller.user).copied().unwrap_or(0);
+        let unused = store.count_by_user.get(&caller.user).copied().unwrap_or(0);
         let full = |code, text| Err(Failure::retry_after(code, text, FULL_RETRY_AFTER_MS));
         if unused >= TICKETS_PER_USER_MAX {
             let text = "you have too many unused WebSocket tickets";
             return full(ErrorCode::RateLimited, text);
         }
-        if store.waiting.len() >= TICKETS_MAX || store.order.len() >= 2 * TICKETS_MAX {
+        if store.unredeemed.len() >= TICKETS_MAX || store.order.len() >= 2 * TICKETS_MAX {
             let text = "the gateway has too many unused WebSocket tickets";
             return full(ErrorCode::Overloaded, text);
         }
-        store.waiting.insert(secret, (*caller, now + self.life));
-        store.order.push_back((now + self.life, secret));
-        *store.of_user.entry(caller.user).or_default() += 1;
+        store.unredeemed.insert(secret, (*caller, now + self.ttl));
+        store.order.push_back((now + self.ttl, secret));
+        *store.count_by_user.entry(caller.user).or_default() += 1;
         Ok(IssuedTicket {
             ticket: URL_SAFE_NO_PAD.encode(secret),
-            expires_in_ms: u64::try_from(self.life.as_millis()).unwrap_or(u64::MAX),
+            expires_in_ms: u64::try_from(self.ttl.as_millis()).unwrap_or(u64::MAX),
         })
     }
 
     /// Consumes a ticket, and returns its caller unless it has expired.
     pub(super) fn redeem(&self, text: &str, now: Instant) -> Option<Caller> {
         let secret: Secret = URL_SAFE_NO_PAD.decode(text).ok()?.try_into().ok()?;
-        let (caller, until) = self.store.lock().take(&secret)?;
-        (until > now).then_some(caller)
+        let (caller, expires_at) = self.store.lock().take(&secret)?;
+        (expires_at > now).then_some(caller)
     }
 }
 
@@ -166,7 +166,7 @@ mod tests {
             }
         };
         assert_eq!(refused.code, ErrorCode::Overloaded);
-        assert_eq!(tickets.store.lock().waiting.len(), TICKETS_MAX);
+        assert_eq!(tickets.store.lock().unredeemed.len(), TICKETS_MAX);
         let now = now + Duration::from_secs(31);
         tickets
             .issue(&caller(1), now)
@@ -174,7 +174,7 @@ mod tests {
             .expect("room again");
         let store = tickets.store.lock();
         assert_eq!(
-            (store.waiting.len(), store.order.len(), store.of_user.len()),
+            (store.unredeemed.len(), store.order.len(), store.count_by_user.len()),
             (1, 1, 1)
         );
     }

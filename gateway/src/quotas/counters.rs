@@ -72,37 +72,37 @@ impl Counters {
     /// Takes from all buckets or from none, so that a rejected caller does not drain the shared ones.
     pub(super) fn take(
         &self,
-        draws: &[Debit],
+        debits: &[Debit],
         period_ns: u64,
         now_ns: u64,
     ) -> Result<(), Exhausted> {
         let mut scopes = self.full_at_ns.lock();
-        for draw in draws {
-            let full_at_ns = scopes[draw.scope as usize].get(&draw.key);
+        for debit in debits {
+            let full_at_ns = scopes[debit.scope as usize].get(&debit.key);
             let used_ns = full_at_ns.map_or(0, |at| at.saturating_sub(now_ns));
-            if let lacking_ns @ 1.. = (used_ns + draw.refill_ns).saturating_sub(period_ns) {
+            if let lacking_ns @ 1.. = (used_ns + debit.refill_ns).saturating_sub(period_ns) {
                 return Err(Exhausted {
-                    scope: draw.scope,
+                    scope: debit.scope,
                     retry_after_ms: lacking_ns.div_ceil(1_000_000),
                 });
             }
         }
-        for draw in draws {
-            let buckets = &mut scopes[draw.scope as usize];
+        for debit in debits {
+            let buckets = &mut scopes[debit.scope as usize];
             if buckets.len() >= BUCKETS_MAX {
                 drop_least_used(buckets, now_ns);
             }
-            let full_at_ns = buckets.entry(draw.key).or_default();
-            *full_at_ns = now_ns.max(*full_at_ns) + draw.refill_ns;
+            let full_at_ns = buckets.entry(debit.key).or_default();
+            *full_at_ns = now_ns.max(*full_at_ns) + debit.refill_ns;
         }
         Ok(())
     }
 
-    pub(super) fn refund(&self, draws: &[Debit]) {
+    pub(super) fn refund(&self, debits: &[Debit]) {
         let mut scopes = self.full_at_ns.lock();
-        for draw in draws {
-            if let Some(full_at_ns) = scopes[draw.scope as usize].get_mut(&draw.key) {
-                *full_at_ns = full_at_ns.saturating_sub(draw.refill_ns);
+        for debit in debits {
+            if let Some(full_at_ns) = scopes[debit.scope as usize].get_mut(&debit.key) {
+                *full_at_ns = full_at_ns.saturating_sub(debit.refill_ns);
             }
         }
     }
@@ -122,42 +122,42 @@ mod tests {
 
     const PERIOD_NS: u64 = 60_000_000_000;
 
-    fn draw(scope: Scope, key: u64, limit: u64) -> Debit {
+    fn debit(scope: Scope, key: u64, limit: u64) -> Debit {
         Debit::new((scope, key), 1, (limit, PERIOD_NS)).expect("a limit")
     }
 
-    fn drain(counters: &Counters, draws: &[Debit], now_ns: u64) -> usize {
-        let taken = std::iter::from_fn(|| counters.take(draws, PERIOD_NS, now_ns).ok());
+    fn drain(counters: &Counters, debits: &[Debit], now_ns: u64) -> usize {
+        let taken = std::iter::from_fn(|| counters.take(debits, PERIOD_NS, now_ns).ok());
         taken.take(1_000).count()
     }
 
     #[test]
     fn a_limit_can_be_used_at_once_and_refills_evenly() {
-        let (counters, draws) = (Counters::default(), [draw(Scope::Account, 1, 6)]);
-        assert_eq!(drain(&counters, &draws, 0), 6);
-        let exhausted = counters.take(&draws, PERIOD_NS, 0).expect_err("empty");
+        let (counters, debits) = (Counters::default(), [debit(Scope::Account, 1, 6)]);
+        assert_eq!(drain(&counters, &debits, 0), 6);
+        let exhausted = counters.take(&debits, PERIOD_NS, 0).expect_err("empty");
         assert_eq!(exhausted.retry_after_ms, 10_000);
-        assert_eq!(drain(&counters, &draws, PERIOD_NS / 2), 3);
-        counters.refund(&draws);
-        assert_eq!(drain(&counters, &draws, PERIOD_NS / 2), 1);
-        assert_eq!(drain(&counters, &draws, 9 * PERIOD_NS), 6);
+        assert_eq!(drain(&counters, &debits, PERIOD_NS / 2), 3);
+        counters.refund(&debits);
+        assert_eq!(drain(&counters, &debits, PERIOD_NS / 2), 1);
+        assert_eq!(drain(&counters, &debits, 9 * PERIOD_NS), 6);
         assert!(Debit::new((Scope::Total, 0), 1, (0, PERIOD_NS)).is_none());
     }
 
     #[test]
     fn a_rejected_caller_takes_nothing_from_shared_buckets() {
         let counters = Counters::default();
-        let of = |user| [draw(Scope::Total, 0, 5), draw(Scope::Account, user, 2)];
+        let of = |user| [debit(Scope::Total, 0, 5), debit(Scope::Account, user, 2)];
         let taken = [1, 1, 1, 2, 3, 4].map(|user| drain(&counters, &of(user), 0));
         assert_eq!(taken, [2, 0, 0, 2, 1, 0]);
     }
 
     #[test]
     fn a_flood_of_new_keys_neither_fills_memory_nor_resets_an_exhausted_bucket() {
-        let (counters, guesser) = (Counters::default(), [draw(Scope::Account, 0, 10)]);
+        let (counters, guesser) = (Counters::default(), [debit(Scope::Account, 0, 10)]);
         assert_eq!(drain(&counters, &guesser, 0), 10);
         for key in 1..2 * BUCKETS_MAX as u64 {
-            let taken = counters.take(&[draw(Scope::Account, key, 10)], PERIOD_NS, key);
+            let taken = counters.take(&[debit(Scope::Account, key, 10)], PERIOD_NS, key);
             taken.expect("a new bucket");
         }
         assert!(counters.full_at_ns.lock()[0].len() <= BUCKETS_MAX);

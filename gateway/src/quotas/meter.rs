@@ -20,7 +20,7 @@ pub enum Quota {
     /// No further quota, for a command that is bounded in another way:
     /// - logins: the edge and the grid limit wrong passwords and codes;
     /// - frequent writes, and steps that finish or undo earlier ones: the entity's byte budget;
-    /// - commands for an entity's staff: a stranger's attempt leaves only one rejected log entry.
+    /// - commands for an entity's staff: an unauthorised attempt leaves only one rejected log entry.
     Commands,
     /// One unit per call that succeeds.
     Each(Meter),

@@ -48,7 +48,7 @@ pub enum Meter {
     WrongCodes,
     Pictures,
     Drafts,
-    /// Counted for each deployed unit by itself, as is the next.
+    /// Counted for each deployed unit by itself, as is `UnitCommandBytes`.
     UnitCommands,
     UnitCommandBytes,
 }
@@ -195,8 +195,8 @@ pub struct Charge<'a>(Option<(&'a Counters, SmallVec<[Debit; 4]>)>);
 
 impl Charge<'_> {
     pub fn refund(&self) {
-        if let Some((counters, draws)) = &self.0 {
-            counters.refund(draws);
+        if let Some((counters, debits)) = &self.0 {
+            counters.refund(debits);
         }
     }
 
@@ -247,7 +247,7 @@ impl Quotas {
             },
         };
         let period_ns = limits.period_s * 1_000_000_000;
-        let draw = |scope, id: u128, salt: u64, limit| {
+        let debit = |scope, id: u128, salt: u64, limit| {
             let key = xxh3_64_with_seed(&id.to_le_bytes(), self.seed ^ salt ^ usage.unit.salt);
             Debit::new((scope, key), usage.amount, (limit, period_ns))
         };
@@ -257,16 +257,16 @@ impl Quotas {
         };
         let (account, network) = (caller.user.0.as_u128(), network_of(caller.address));
         let recipient = usage.recipient.map(|recipient| recipient.as_u128());
-        let draws = [
-            draw(Scope::Account, account, 0, limits.account).filter(|_| !caller.is_guest),
-            recipient.and_then(|recipient| draw(Scope::Recipient, recipient, 0, per_recipient)),
-            draw(Scope::Address, network, class as u64, limits.address),
-            draw(Scope::Total, 0, class as u64, limits.total),
+        let debits = [
+            debit(Scope::Account, account, 0, limits.account).filter(|_| !caller.is_guest),
+            recipient.and_then(|recipient| debit(Scope::Recipient, recipient, 0, per_recipient)),
+            debit(Scope::Address, network, class as u64, limits.address),
+            debit(Scope::Total, 0, class as u64, limits.total),
         ];
-        let draws: SmallVec<_> = draws.into_iter().flatten().collect();
+        let debits: SmallVec<_> = debits.into_iter().flatten().collect();
         let counters = &self.counters[usage.meter as usize];
-        counters.take(&draws, period_ns, self.started.elapsed().as_nanos() as u64)?;
-        Ok(Charge(Some((counters, draws))))
+        counters.take(&debits, period_ns, self.started.elapsed().as_nanos() as u64)?;
+        Ok(Charge(Some((counters, debits))))
     }
 }
 
@@ -301,9 +301,9 @@ pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Cha
     };
     let is_shared = matches!(exhausted.scope, Scope::Address | Scope::Total);
     if class < Class::Staff && (is_shared || usage.meter.is_free_for_staff()) {
-        let (better, is_partial) = shared.app.caller_class(shared, caller).await?;
-        if better > class {
-            return charge_as(shared, (caller, better), usage);
+        let (verified_class, is_partial) = shared.app.caller_class(shared, caller).await?;
+        if verified_class > class {
+            return charge_as(shared, (caller, verified_class), usage);
         }
         if is_partial {
             return Err(unknown());
@@ -360,7 +360,7 @@ pub fn unknown() -> Failure {
     )
 }
 
-/// How long a stranger's status is cached. It is short, because they may be paying right now.
+/// How long the status of a caller without purchases is cached. It is short, because they may be paying right now.
 pub const UNKNOWN_STATUS_TTL: Duration = Duration::from_secs(3);
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::errors::{failure_of, no_space};
-use super::reads::of_space;
+use super::reads::expect_space_answer;
 use crate::calls::Operation;
 use crate::convert::now;
 use crate::failure::Failure;
@@ -22,13 +22,13 @@ use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::quotas;
 use crate::shared::Shared;
-use crate::units::{KnownUnit, Tally, charge, identity, query, refresh_quotas};
+use crate::units::{CachedUnit, OutcomeLabel, charge, identity, query, refresh_quotas};
 
 /// A space's current definition.
 pub(super) async fn fetch(
     shared: &Shared,
     name: &str,
-) -> Result<(Arc<KnownUnit>, Arc<Space>), Failure> {
+) -> Result<(Arc<CachedUnit>, Arc<Space>), Failure> {
     units::check_name(name).map_err(|rule| Failure::bad_request(format!("`space`: {rule}")))?;
     // No space is cached below this level, so no older node gets a request that it cannot decode.
     if shared.grid.client.feature_level() < LEVEL_SPACES {
@@ -57,7 +57,7 @@ pub(super) async fn fetch(
     ))
 }
 
-fn cached(shared: &Shared, name: &str) -> Option<(Arc<KnownUnit>, Arc<Space>)> {
+fn cached(shared: &Shared, name: &str) -> Option<(Arc<CachedUnit>, Arc<Space>)> {
     let known = shared.units.cached(name)?;
     known.space.clone().map(|space| (known, space))
 }
@@ -65,8 +65,8 @@ fn cached(shared: &Shared, name: &str) -> Option<(Arc<KnownUnit>, Arc<Space>)> {
 /// A caller who was admitted to a space.
 #[derive(Clone, Debug)]
 pub(crate) struct Access {
-    known: Arc<KnownUnit>,
-    /// It may be out of date.
+    known: Arc<CachedUnit>,
+    /// The cached definition, which may be out of date.
     pub(super) space: Arc<Space>,
     pub(super) caller: spaces::Caller,
     /// Anonymous callers share one ID, so that their idempotency keys survive a reconnection.
@@ -102,7 +102,7 @@ impl Access {
     }
 
     /// For admin routes, which need no role and have no quota.
-    pub(crate) async fn of_operator(
+    pub(crate) async fn for_operator(
         shared: &Shared,
         user: UserId,
         name: &str,
@@ -128,7 +128,7 @@ impl Access {
     fn admit(
         shared: &Shared,
         by: &Caller,
-        (known, space): (Arc<KnownUnit>, Arc<Space>),
+        (known, space): (Arc<CachedUnit>, Arc<Space>),
         permission: Permission,
     ) -> Result<Self, Failure> {
         let (user, roles, own_roles) = identity(shared, by, &space.name)?;
@@ -186,7 +186,7 @@ impl Access {
             Ok(()) => self.send(shared, key, command).await,
             Err(exceeded) => Err(exceeded),
         };
-        // Not before the command, which a connection's later commands would then overtake.
+        // Refresh after the command: waiting before it would let the connection's later commands overtake it.
         if !self.known.is_recent() {
             Box::pin(refresh_quotas(shared, &self.known, partition)).await;
         }
@@ -222,7 +222,7 @@ impl Access {
         let operation =
             Operation::new(&shared.grid, bound, "space", command.key()).text(&command.space);
         let operation = match &command.action {
-            // A key that the gateway has made up belongs to no other request.
+            // A generated idempotency key is never reused, so it needs no fingerprint.
             _ if key.is_none() => operation,
             // The attempts of a waiting take are one request.
             Action::Take(take) => operation.json(&(&take.source, take.lease_ms)),
@@ -261,7 +261,7 @@ impl Access {
         let request = self.request(read, consistency);
         let (answer, position) = query(&shared.grid, request, consistency).await?;
         Ok((
-            self.finish(shared, Kind::Query, of_space(answer)?)?,
+            self.finish(shared, Kind::Query, expect_space_answer(answer)?)?,
             position,
         ))
     }
@@ -271,7 +271,7 @@ impl Access {
         let partition = shared.grid.layout.partition_of(id);
         let local = shared.grid.client.read_under_lease(partition, |state| {
             let request = self.request(Read::Entry(id), grid::Read::Linearizable);
-            Some(of_space(shared.kind.units(state)?.query(&request)))
+            Some(expect_space_answer(shared.kind.units(state)?.query(&request)))
         });
         let answer = match local.flatten() {
             Some(answer) => answer,
@@ -304,12 +304,12 @@ impl Access {
         if matches!(code, Some(Code::UnknownSpace | Code::Forbidden)) {
             shared.units.forget(&self.space.name);
         }
-        let tally = match code {
-            None => Tally::Ok,
-            Some(Code::Busy | Code::MemoryFull) => Tally::Busy,
-            Some(_) => Tally::Rejected,
+        let label = match code {
+            None => OutcomeLabel::Ok,
+            Some(Code::Busy | Code::MemoryFull) => OutcomeLabel::Busy,
+            Some(_) => OutcomeLabel::Rejected,
         };
-        self.known.tally(kind, tally);
+        self.known.count_call(kind, label);
         result.map_err(|rejection| failure_of(rejection, self.caller.roles))
     }
 }

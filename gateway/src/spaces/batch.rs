@@ -13,9 +13,9 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::access::{Access, bytes_of};
 use super::calls::{
-    LEASE_MS, REQUEST_BYTES_MAX, checked, checked_number, command, operation, written,
+    LEASE_MS, REQUEST_BYTES_MAX, parse_value, parse_number, command, operation, written,
 };
-use super::errors::of_operation;
+use super::errors::with_batch_position;
 use super::views::SpaceResult;
 use crate::calls::{Call, CallContext};
 use crate::connection::http::{HttpResult, ok};
@@ -82,16 +82,16 @@ impl SpaceOperation {
     fn parse(mut self, space: &str) -> Result<Operation, Failure> {
         let edit = match self.op {
             SpaceOperationKind::Write => Edit::Write {
-                value: checked("`value`", required(&mut self.value, "value")?.get())?,
+                value: parse_value("`value`", required(&mut self.value, "value")?.get())?,
                 ttl_ms: self.ttl_ms.take(),
             },
             SpaceOperationKind::Patch => Edit::Patch {
-                patch: checked("`patch`", required(&mut self.patch, "patch")?.get())?,
+                patch: parse_value("`patch`", required(&mut self.patch, "patch")?.get())?,
                 ttl_ms: self.ttl_ms.take(),
             },
             SpaceOperationKind::Increment => Edit::Increment {
                 field: self.field.take(),
-                by: required(&mut self.by, "by").and_then(|by| checked_number(&by))?,
+                by: required(&mut self.by, "by").and_then(|by| parse_number(&by))?,
                 ttl_ms: self.ttl_ms.take(),
             },
             SpaceOperationKind::Delete => Edit::Delete,
@@ -123,11 +123,11 @@ impl SpaceOperation {
     }
 }
 
-fn check_count(operations: &[SpaceOperation], most: usize) -> Result<(), Failure> {
-    match (1..=most).contains(&operations.len()) {
+fn check_count(operations: &[SpaceOperation], max: usize) -> Result<(), Failure> {
+    match (1..=max).contains(&operations.len()) {
         true => Ok(()),
         false => Err(Failure::bad_request(format!(
-            "`operations` must have 1 to {most} operations"
+            "`operations` must have 1 to {max} operations"
         ))),
     }
 }
@@ -162,7 +162,7 @@ async fn serve(
     for (position, one) in sent.operations.into_iter().enumerate() {
         let one = one.parse(&sent.space).map_err(|mut failure| {
             failure.message = format!("operations[{position}]: {}", failure.message).into();
-            of_operation(failure, position)
+            with_batch_position(failure, position)
         })?;
         bytes += bytes_of(&one);
         if bytes > REQUEST_BYTES_MAX {
@@ -239,11 +239,11 @@ async fn run_in_order(
     key: Option<u128>,
     chain: Vec<(usize, SpaceOperation)>,
 ) -> Vec<(usize, BulkResult)> {
-    let (mut results, mut outage) = (Vec::new(), None::<Failure>);
+    let (mut results, mut transient_error) = (Vec::new(), None::<Failure>);
     for (position, one) in chain {
         let key = key.map(|key| format!("bulk {key:032x} {position}"));
         // After a transient error the later operations are left out, since a retry would apply the earlier one over them.
-        let result = match outage
+        let result = match transient_error
             .take()
             .map_or_else(|| one.parse(&access.space.name), Err)
         {
@@ -263,7 +263,7 @@ async fn run_in_order(
                 if let Some(detail) = &failure.detail {
                     error["detail"] = json!(detail);
                 }
-                outage = failure.code.is_server_error().then_some(failure);
+                transient_error = failure.code.is_server_error().then_some(failure);
                 BulkResult::Failed { error }
             }
         };

@@ -28,10 +28,10 @@ const READ: &str = "space_read";
 /// The default length of a lease.
 pub(super) const LEASE_MS: u64 = 30_000;
 pub(super) const REQUEST_BYTES_MAX: usize = 192 << 10;
-/// The entries that the reads of one `batch` message return. Many replies can queue up for a client that does not read.
+/// The limit on the bytes that the reads of one `batch` message return. Many replies can queue up for a client that does not read.
 const BATCH_READ_BYTES_MAX: usize = 1 << 20;
 
-pub(super) fn of_one_entry() -> Vec<Call> {
+pub(super) fn single_entry_calls() -> Vec<Call> {
     vec![
         command(
             "space_write",
@@ -125,7 +125,7 @@ pub(crate) fn within_batch(
 }
 
 /// Checks and normalises a value or a patch. `label` names it in errors.
-pub(super) fn checked(label: &str, json: &str) -> Result<Json, Failure> {
+pub(super) fn parse_value(label: &str, json: &str) -> Result<Json, Failure> {
     Json::parse(json.as_bytes(), VALUE_BYTES_MAX).map_err(|reason| {
         match json.len() > VALUE_BYTES_MAX {
             true => Failure::new(
@@ -137,12 +137,12 @@ pub(super) fn checked(label: &str, json: &str) -> Result<Json, Failure> {
     })
 }
 
-pub(super) fn checked_number(by: &RawValue) -> Result<Json, Failure> {
+pub(super) fn parse_number(by: &RawValue) -> Result<Json, Failure> {
     match by
         .get()
         .starts_with(|first: char| first == '-' || first.is_ascii_digit())
     {
-        true => checked("`by`", by.get()),
+        true => parse_value("`by`", by.get()),
         false => Err(Failure::bad_request("`by` must be a number")),
     }
 }
@@ -245,7 +245,7 @@ async fn write(
     sent: SpaceWrite,
 ) -> Result<SpaceWritten, Failure> {
     let (value, ttl_ms) = (sent.value, sent.ttl_ms);
-    let edit = move || checked("`value`", value.get()).map(|value| Edit::Write { value, ttl_ms });
+    let edit = move || parse_value("`value`", value.get()).map(|value| Edit::Write { value, ttl_ms });
     change(
         &context,
         Permission::Write,
@@ -299,7 +299,7 @@ async fn patch(
     sent: SpacePatch,
 ) -> Result<SpaceWritten, Failure> {
     let (json, ttl_ms) = (sent.patch, sent.ttl_ms);
-    let edit = move || checked("`patch`", json.get()).map(|patch| Edit::Patch { patch, ttl_ms });
+    let edit = move || parse_value("`patch`", json.get()).map(|patch| Edit::Patch { patch, ttl_ms });
     change(
         &context,
         Permission::Write,
@@ -329,7 +329,7 @@ async fn increment(
     sent: SpaceIncrement,
 ) -> Result<SpaceWritten, Failure> {
     let (field, by, ttl_ms) = (sent.field, sent.by, sent.ttl_ms);
-    let edit = move || checked_number(&by).map(|by| Edit::Increment { field, by, ttl_ms });
+    let edit = move || parse_number(&by).map(|by| Edit::Increment { field, by, ttl_ms });
     change(
         &context,
         Permission::Write,

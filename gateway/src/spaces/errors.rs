@@ -57,13 +57,13 @@ pub(super) fn failure_of(rejection: Rejection, roles: Roles) -> Failure {
         Code::Busy => return Failure::retry_after(ErrorCode::Overloaded, message, RETRY_AFTER_MS),
     };
     match rejection.operation {
-        Some(position) => of_operation(failure, position as usize),
+        Some(position) => with_batch_position(failure, position as usize),
         None => failure,
     }
 }
 
 /// Adds the position in a batch to an error's details.
-pub(super) fn of_operation(failure: Failure, position: usize) -> Failure {
+pub(super) fn with_batch_position(failure: Failure, position: usize) -> Failure {
     let mut detail = json!(failure.detail);
     detail["operation"] = position.into();
     failure.with(Detail::OfDomain(detail))

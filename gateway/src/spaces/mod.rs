@@ -21,7 +21,7 @@ pub use errors::CODES;
 use crate::calls::Call;
 
 pub fn calls() -> Vec<Call> {
-    let mut all = calls::of_one_entry();
+    let mut all = calls::single_entry_calls();
     all.extend([batch::call(), query::call(), take::call()]);
     all
 }

@@ -144,15 +144,15 @@ impl SpaceQuery {
             let text = format!("`limit` is from 1 to {FIND_ROWS_MAX}: follow `next` for more");
             return Err(Failure::bad_request(text));
         }
-        // It begins each cursor, so that one from another order is an error, and skips no entries.
+        // The tag prefixes each cursor, so that a cursor from another sort order is rejected instead of skipping entries.
         let order = format!("{} {reverse} {:?}", self.space, filter.conditions.keys());
         let tag = format!("{:08x}", xxh3_64(order.as_bytes()) as u32);
-        let foreign = || {
+        let invalid_cursor = || {
             Failure::bad_request("`after` takes the `next` of the previous page of the same query")
         };
         let after = self.after.as_deref();
         let after = after
-            .map(|cursor| cursor.strip_prefix(tag.as_str()).ok_or_else(foreign))
+            .map(|cursor| cursor.strip_prefix(tag.as_str()).ok_or_else(invalid_cursor))
             .transpose()?;
         let homes = match filter.route(&self.space) {
             Some(home) => vec![home],
@@ -195,7 +195,7 @@ impl Search<'_> {
         };
         let (mut page, missing) = self.gather(after, share, limit).await?;
         let room = limit - page.rows.len() as u32;
-        if !cut_to_size(&mut page)
+        if !truncate_to_fit(&mut page)
             && share < limit
             && room > 0
             && let Some(after) = page.next()
@@ -203,7 +203,7 @@ impl Search<'_> {
             let (rest, _) = self.gather(Some(&after), room, room).await?;
             page.rows.extend(rest.rows);
             page.has_more = rest.has_more;
-            cut_to_size(&mut page);
+            truncate_to_fit(&mut page);
         }
         Ok((page, missing))
     }
@@ -244,16 +244,16 @@ impl Search<'_> {
 }
 
 /// Leaves the entries that fit into a WebSocket reply, which one always does. Returns whether there were more.
-fn cut_to_size(page: &mut Page) -> bool {
+fn truncate_to_fit(page: &mut Page) -> bool {
     let mut bytes = 0;
-    let beyond = page.rows.iter().position(|row| {
+    let first_excess = page.rows.iter().position(|row| {
         // Escapes can double a key.
         bytes += ENTRY_OVERHEAD_BYTES + 2 * row.entry.key.len() + row.entry.value.as_str().len();
         bytes > ITEMS_BYTES_MAX
     });
-    if let Some(count) = beyond {
+    if let Some(count) = first_excess {
         page.rows.truncate(count);
         page.has_more = true;
     }
-    beyond.is_some()
+    first_excess.is_some()
 }

@@ -43,11 +43,11 @@ impl Batch {
             read: Read::Entries(ids),
         });
         let result = query_latest(grid, query).await;
-        distribute(result.and_then(of_space), waiters);
+        distribute(result.and_then(expect_space_answer), waiters);
     }
 }
 
-pub(super) fn of_space(answer: units::Answer) -> Result<Answer, Failure> {
+pub(super) fn expect_space_answer(answer: units::Answer) -> Result<Answer, Failure> {
     match answer {
         units::Answer::Space(answer) => Ok(answer),
         _ => Err(Failure::unexpected("a space's answer was expected")),

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::access::{Access, fetch};
-use super::calls::{checked, operation, read_entry, written};
+use super::calls::{parse_value, operation, read_entry, written};
 use super::errors::{VERSION_CONFLICT, no_entry};
 use super::query::SpaceQuery;
 use super::views::SpaceWritten;
@@ -30,7 +30,7 @@ use crate::people::Caller;
 use crate::shared::{Shared, SharedState};
 use crate::units::space_openapi;
 
-/// The entity tags in one condition, which enters the log.
+/// The limit on entity tags in one condition, which enters the log.
 const TAGS_MAX: usize = 16;
 
 pub(crate) fn routes() -> Router<Arc<Shared>> {
@@ -75,12 +75,12 @@ async fn list(shared: SharedState, name: SpacePath, request: Request) -> HttpRes
     let caller = caller_or_guest(&shared, &parts);
     let access = Access::of(&shared, &caller, &name, Permission::Read).await?;
     let Ok(body) = Body::from_request(Request::new(body), &shared.0).await;
-    refuse_body(body).await?;
+    reject_body(body).await?;
     ok(&query.page(&shared, &access, coverage).await?)
 }
 
-/// Ignoring a condition or a filter there would delete or return other entries than the caller has meant.
-async fn refuse_body(body: Body) -> Result<(), Failure> {
+/// Ignoring a condition or a filter in the body would delete or return other entries than the caller has meant.
+async fn reject_body(body: Body) -> Result<(), Failure> {
     match body.stray().await? {
         Some(fields) if fields.trim() != "{}" => Err(Failure::bad_request(
             "this request takes no body: send options in the query string, and conditions in If-Match",
@@ -194,7 +194,7 @@ async fn read(shared: SharedState, request: Request) -> HttpResult {
 
     let ReadOptions { stale } = RawRequest::Query(request.uri()).read_described()?;
     let (target, body) = Target::of(&shared, request, Permission::Read).await?;
-    refuse_body(body).await?;
+    reject_body(body).await?;
     let entry = read_entry(&shared, &target.access, &target.key, stale).await?;
     let (entry, headers) = (entry.ok_or_else(no_entry)?, &target.parts.headers);
     let version = entry.version;
@@ -233,14 +233,14 @@ async fn write(shared: SharedState, request: Request) -> HttpResult {
     let (target, body) = Target::of(&shared, request, Permission::Write).await?;
     let is_patch = target.parts.method == Method::PATCH;
     let kind = target.parts.headers.get(header::CONTENT_TYPE);
-    // As a merge patch, that list of steps would replace the value.
+    // A JSON Patch is an array: read as a merge patch, it would replace the whole value.
     if is_patch && kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/json-patch")) {
         let failure =
             Failure::bad_request("JSON Patch is not supported: send application/merge-patch+json");
         return Ok(problem(StatusCode::UNSUPPORTED_MEDIA_TYPE, &failure));
     }
     let (text, _reserved) = body.unchecked_text(VALUE_BYTES_MAX, target.caller).await?;
-    let edit = match (checked("the body", &text)?, is_patch) {
+    let edit = match (parse_value("the body", &text)?, is_patch) {
         (patch, true) => Edit::Patch { patch, ttl_ms },
         (value, false) => Edit::Write { value, ttl_ms },
     };
@@ -260,7 +260,7 @@ async fn delete(shared: SharedState, request: Request) -> HttpResult {
         return Err(Failure::bad_request(text).into());
     }
     let (target, body) = Target::of(&shared, request, Permission::Write).await?;
-    refuse_body(body).await?;
+    reject_body(body).await?;
     match target.change(&shared, Edit::Delete).await?.existed {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
         false => Err(no_entry().into()),

@@ -88,7 +88,7 @@ fn serve(context: CallContext<'_>, (): (), sent: SpaceTake) -> Pending<'_, Space
         let taker = Taker::new(context, sent).await?;
         let entry = match taker.wait.is_zero() {
             true => Box::pin(taker.take_now()).await?,
-            false => Box::pin(taker.take_within()).await?,
+            false => Box::pin(taker.take_or_wait()).await?,
         };
         Ok(SpaceFound {
             entry: entry.map(SpaceEntry::from),
@@ -137,7 +137,7 @@ struct Taker<'a> {
     filter: Filter,
     partitions: Vec<PartitionId>,
     /// The partition of the key or group.
-    only: Option<PartitionId>,
+    sole_partition: Option<PartitionId>,
     lease_ms: Option<u64>,
     wait: Duration,
 }
@@ -169,7 +169,7 @@ impl<'a> Taker<'a> {
         let route = key
             .as_ref()
             .map_or_else(|| filter.route(&sent.space), |key| Some(key.id));
-        let (only, partitions) = partitions_of(shared.grid.layout, route);
+        let (sole_partition, partitions) = partitions_of(shared.grid.layout, route);
         let needs_lease = key.is_none() && sent.group.is_none();
         Ok(Self {
             shared,
@@ -178,7 +178,7 @@ impl<'a> Taker<'a> {
             key,
             filter,
             partitions,
-            only,
+            sole_partition,
             lease_ms: sent.lease_ms.or(needs_lease.then_some(LEASE_MS)),
             wait: Duration::from_millis(sent.wait_ms.unwrap_or(0)),
         })
@@ -191,7 +191,7 @@ impl<'a> Taker<'a> {
     }
 
     async fn take_now(&self) -> Result<Option<Entry>, Failure> {
-        let attempt = match self.only {
+        let attempt = match self.sole_partition {
             Some(partition) => self.send(partition, false).await?,
             None => self.search(self.shared.grid.deadline().into()).await?,
         };
@@ -202,29 +202,29 @@ impl<'a> Taker<'a> {
         }
     }
 
-    async fn take_within(&self) -> Result<Option<Entry>, Failure> {
+    async fn take_or_wait(&self) -> Result<Option<Entry>, Failure> {
         let _permit = WaitPermit::new(self.shared)?;
-        let end = Instant::now() + self.wait;
+        let deadline = Instant::now() + self.wait;
         let name = self.queue_name()?;
-        let known = self.shared.hub.takers.lock().find(&name);
+        let existing_queue = self.shared.hub.takers.lock().find(&name);
         // Only a command finds the reply to an earlier try of this request.
-        let recorded_in = self.only.filter(|_| self.by.key.is_some());
-        let is_idle = self.wait >= FEED_LAG && known.as_deref().is_some_and(TakerQueue::is_idle);
+        let recorded_in = self.sole_partition.filter(|_| self.by.key.is_some());
+        let is_idle = self.wait >= FEED_LAG && existing_queue.as_deref().is_some_and(TakerQueue::is_idle);
         let first = match recorded_in {
             Some(partition) => self.send(partition, true).await?,
             None if is_idle => Attempt::Empty,
             None => self.search(Instant::now() + PEEK_TIMEOUT).await?,
         };
-        let mut is_unsure = match first {
+        let mut is_incomplete = match first {
             Attempt::Final(entry) => return Ok(entry),
             Attempt::Empty => false,
             Attempt::Incomplete(_) => true,
         };
-        let queue = match known {
+        let queue = match existing_queue {
             Some(queue) => queue,
             None => Box::pin(self.open_queue(&name)).await?,
         };
-        if !is_idle && !is_unsure {
+        if !is_idle && !is_incomplete {
             queue.note_search();
         }
         loop {
@@ -234,8 +234,8 @@ impl<'a> Taker<'a> {
                     let text = "this gateway is stopping: take again at another";
                     return Err(Failure::retry_after(ErrorCode::Unavailable, text, self.shared.edge.rng.retry_after_ms()));
                 }
-                () = sleep_until(end) => break,
-                turn = self.until_available(&queue, &mut is_unsure) => turn?,
+                () = sleep_until(deadline) => break,
+                turn = self.until_available(&queue, &mut is_incomplete) => turn?,
             };
             if let Attempt::Final(entry) = self.send(turn.partition, true).await? {
                 return Ok(entry);
@@ -243,7 +243,7 @@ impl<'a> Taker<'a> {
         }
         // An abandoned try of this request may be waiting at another gateway. A last command returns the entry that it has
         // deleted, or records the miss, so that it deletes none later.
-        match is_unsure || (recorded_in.is_some() && self.lease_ms.is_none()) {
+        match is_incomplete || (recorded_in.is_some() && self.lease_ms.is_none()) {
             true => Box::pin(self.take_now()).await,
             false => Ok(None),
         }
@@ -281,7 +281,7 @@ impl<'a> Taker<'a> {
     async fn until_available<'q>(
         &self,
         queue: &'q TakerQueue,
-        is_unsure: &mut bool,
+        is_incomplete: &mut bool,
     ) -> Result<Turn<'q>, Failure> {
         loop {
             let mut turn = queue.signals.turn().await;
@@ -296,7 +296,7 @@ impl<'a> Taker<'a> {
                 Ok(Ok(None)) => turn.found_empty(),
                 Ok(Err(failure)) if !is_transient(&failure) => return Err(failure),
                 _ => {
-                    *is_unsure = true;
+                    *is_incomplete = true;
                     sleep(PEEK_RETRY_PAUSE).await;
                 }
             }
@@ -304,7 +304,7 @@ impl<'a> Taker<'a> {
     }
 
     /// Tries the partitions that have an entry, the best first.
-    fn search(&self, end: Instant) -> Pending<'_, Attempt> {
+    fn search(&self, deadline: Instant) -> Pending<'_, Attempt> {
         Box::pin(async move {
             let (hash, started) = (xxh3_64(self.queue_name()?.as_bytes()), Instant::now());
             let (ranking, is_contended) = self.shared.hub.rankings.join(hash);
@@ -318,16 +318,16 @@ impl<'a> Taker<'a> {
                     return Ok(done);
                 }
             }
-            let end = end + started.elapsed();
+            let deadline = deadline + started.elapsed();
             loop {
-                let (ranked, missing) = self.rank(end).await?;
+                let (ranked, missing) = self.rank(deadline).await?;
                 *ranking.lock() = Ranking::new(&ranked, Instant::now());
                 for (_, partition) in &ranked {
                     if let done @ Attempt::Final(_) = self.send(*partition, true).await? {
                         return Ok(done);
                     }
                 }
-                if missing.is_none() || ranked.is_empty() || Instant::now() >= end {
+                if missing.is_none() || ranked.is_empty() || Instant::now() >= deadline {
                     return Ok(missing.map_or(Attempt::Empty, Attempt::Incomplete));
                 }
             }
@@ -335,17 +335,17 @@ impl<'a> Taker<'a> {
     }
 
     /// Also returns the failure of a partition that has not answered.
-    async fn rank(&self, mut end: Instant) -> Result<(Vec<Offer>, Option<Failure>), Failure> {
+    async fn rank(&self, mut deadline: Instant) -> Result<(Vec<Offer>, Option<Failure>), Failure> {
         let mut peeks = FuturesUnordered::new();
         for &partition in &self.partitions {
             peeks.push(self.peek(partition, None));
         }
         let (mut ranked, mut missing) = (Vec::new(), None);
-        while let Ok(Some(result)) = timeout_at(end, peeks.next()).await {
+        while let Ok(Some(result)) = timeout_at(deadline, peeks.next()).await {
             match result {
                 Ok(Some(offer)) => {
                     ranked.push(offer);
-                    end = end.min(Instant::now() + COMPARE_TIMEOUT);
+                    deadline = deadline.min(Instant::now() + COMPARE_TIMEOUT);
                 }
                 Ok(None) => {}
                 Err(failure) if is_transient(&failure) => missing = Some(failure),
@@ -366,9 +366,9 @@ impl<'a> Taker<'a> {
         dispatched: Option<Cursor>,
     ) -> Pending<'_, Option<Offer>> {
         Box::pin(async move {
-            let read = |fresh: grid::Read| {
+            let read = |consistency: grid::Read| {
                 self.access
-                    .read(self.shared, Read::Peek(self.source(partition)), fresh)
+                    .read(self.shared, Read::Peek(self.source(partition)), consistency)
             };
             let mut answer = read(grid::Read::Linearizable).await?;
             // The leader may apply an entry later than the replica whose feed has announced it.

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::calls::CallResponse;
 use crate::convert::time;
 
-/// The JSON of an entry without its key and value.
+/// The size of an entry's JSON without its key and value.
 pub(super) const ENTRY_OVERHEAD_BYTES: usize = 160;
 
 /// An entry of a space.

@@ -8,14 +8,14 @@ use processing_unit::units::limits::OWN_ROLES_MAX;
 use processing_unit::units::{self, Limits, Roles};
 use uuid::Uuid;
 
-use super::catalog::KnownUnit;
+use super::catalog::CachedUnit;
 use crate::failure::Failure;
 use crate::people::{Caller, Role};
 use crate::quotas::{self, FREE_BYTES, Meter, UnitQuota, Usage};
 use crate::shared::Shared;
 
 /// The longest time for which a response waits while the unit's quotas are read again.
-const REFRESH_WAIT: Duration = Duration::from_millis(250);
+const REFRESH_TIMEOUT: Duration = Duration::from_millis(250);
 /// One account's hourly quotas in a space. The caller is often a server that works for many users.
 const SPACE_QUOTA_COMMANDS: u64 = 1_000_000;
 const SPACE_QUOTA_BYTES: u64 = 1 << 30;
@@ -74,7 +74,7 @@ pub(crate) fn with_space_quotas(limits: Limits) -> Limits {
 pub(crate) async fn charge(
     shared: &Shared,
     caller: Caller,
-    unit: &KnownUnit,
+    unit: &CachedUnit,
     input_bytes: usize,
 ) -> Result<(), Failure> {
     let name = &unit.manifest.name;
@@ -109,9 +109,9 @@ pub(crate) async fn charge(
 }
 
 /// Reads the unit's quotas again for later commands. The old ones stay if that fails.
-pub(crate) async fn refresh_quotas(shared: &Shared, unit: &KnownUnit, partition: PartitionId) {
+pub(crate) async fn refresh_quotas(shared: &Shared, unit: &CachedUnit, partition: PartitionId) {
     let lookup = shared
         .units
         .fetch(&shared.grid, &unit.manifest.name, partition);
-    let _ = tokio::time::timeout(REFRESH_WAIT, lookup).await;
+    let _ = tokio::time::timeout(REFRESH_TIMEOUT, lookup).await;
 }

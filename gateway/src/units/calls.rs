@@ -14,7 +14,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::callers::{charge, identity, refresh_quotas};
-use super::catalog::{KnownUnit, query_latest};
+use super::catalog::{CachedUnit, query_latest};
 use super::find;
 use super::input::{fingerprint, unknown_fields};
 use super::outcomes::{busy, denied, output_of};
@@ -125,7 +125,7 @@ pub(crate) fn subscription(
 
 /// The parts of a checked call that its response needs. The call itself moves to the grid.
 struct Admitted {
-    unit: Arc<KnownUnit>,
+    unit: Arc<CachedUnit>,
     handler: (usize, usize),
     roles: Roles,
     input: Json,
@@ -136,7 +136,7 @@ struct Admitted {
 impl Admitted {
     /// Checks the handler and the roles.
     fn new(
-        unit: Arc<KnownUnit>,
+        unit: Arc<CachedUnit>,
         kind: Kind,
         call: &units::Call,
         input: &Json,
@@ -293,7 +293,7 @@ fn prepare(
         ));
     }
     let key = grid.command_key(user, context.by.key)?;
-    // A key that the gateway has made up belongs to no other request.
+    // A generated idempotency key is never reused, so it needs no fingerprint.
     let input = context
         .by
         .key
@@ -331,7 +331,7 @@ async fn command(
         }
         Err(exceeded) => Err(exceeded),
     };
-    // Not before the command, which a connection's later commands would then overtake.
+    // Refresh after the command: waiting before it would let the connection's later commands overtake it.
     if is_metered && !unit.is_recent() {
         Box::pin(refresh_quotas(shared, unit, partition)).await;
     }

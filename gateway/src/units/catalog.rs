@@ -20,7 +20,7 @@ use processing_unit::units::{
 };
 use uuid::Uuid;
 
-use super::outcomes::{OUTCOMES, Tally, tally_of};
+use super::outcomes::{OUTCOMES, OutcomeLabel, outcome_label};
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
@@ -28,7 +28,7 @@ use crate::protocol::code::ErrorCode;
 /// While a unit is throttled, one command at a time tests whether it still is. The next may follow after this long.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// Where the partition cannot check the gateway's work, as with quotas and query strings, an older entry is read again.
-const RECENT: Duration = Duration::from_secs(1);
+const RECENT_AGE_MAX: Duration = Duration::from_secs(1);
 /// A lookup that any partition can answer turns to the next one after this long.
 const LOOKUP_STAGGER: Duration = Duration::from_millis(250);
 const LOOKUP_PARTITIONS_MAX: u32 = 8;
@@ -67,7 +67,7 @@ pub(crate) fn manifest_of(version: &VersionInfo) -> Result<Manifest, Failure> {
 
 /// A unit's active version, as some partition has reported it.
 #[derive(Debug)]
-pub(crate) struct KnownUnit {
+pub(crate) struct CachedUnit {
     pub(crate) version: u32,
     /// `None` for a unit with a module.
     pub(crate) space: Option<Arc<Space>>,
@@ -75,7 +75,7 @@ pub(crate) struct KnownUnit {
     pub(super) manifest: Manifest,
     pub(super) interface: Interface,
     pub(super) limits: Limits,
-    /// When the query for it began.
+    /// When the query that last confirmed this entry began.
     checked_at: Mutex<Instant>,
     /// For each partition, the time until which commands are refused.
     throttles: Vec<Mutex<Option<Instant>>>,
@@ -84,7 +84,7 @@ pub(crate) struct KnownUnit {
     fuel: Counter,
 }
 
-impl KnownUnit {
+impl CachedUnit {
     fn new(
         active: VersionInfo,
         limits: Limits,
@@ -127,10 +127,10 @@ impl KnownUnit {
     }
 
     pub(crate) fn is_recent(&self) -> bool {
-        self.checked_at.lock().elapsed() < RECENT
+        self.checked_at.lock().elapsed() < RECENT_AGE_MAX
     }
 
-    /// Gives a plain address the key that its type needs.
+    /// Switches an address to its grouped key if its entity type is grouped.
     pub(super) fn place(&self, to: Address) -> Address {
         match self.manifest.entity(&to.entity) {
             Some(entity) if entity.grouped => to.into_grouped(),
@@ -176,21 +176,21 @@ impl KnownUnit {
     }
 
     pub(super) fn count(&self, kind: Kind, outcome: &Outcome, fuel: u64) {
-        self.tally(kind, tally_of(outcome));
+        self.count_call(kind, outcome_label(outcome));
         self.fuel.increment(fuel);
     }
 
-    pub(crate) fn tally(&self, kind: Kind, tally: Tally) {
-        self.calls[usize::from(kind != Kind::Command)][tally as usize].increment(1);
+    pub(crate) fn count_call(&self, kind: Kind, label: OutcomeLabel) {
+        self.calls[usize::from(kind != Kind::Command)][label as usize].increment(1);
     }
 }
 
 #[derive(Debug)]
 pub(crate) struct Catalog {
-    /// See [`units::home_keys`].
+    /// One routing key per partition, indexed by partition: see [`units::home_keys`].
     pub(crate) homes: Vec<Uuid>,
-    known: RwLock<BTreeMap<String, Arc<KnownUnit>>>,
-    /// One lookup at a time in each partition, so that a crowd causes few queries.
+    known: RwLock<BTreeMap<String, Arc<CachedUnit>>>,
+    /// One lookup at a time in each partition, so that concurrent cache misses share a query.
     lookup_locks: Vec<tokio::sync::Mutex<()>>,
     /// One upload at a time is read and compiled.
     pub(crate) uploads: Arc<tokio::sync::Mutex<()>>,
@@ -206,7 +206,7 @@ impl Catalog {
         }
     }
 
-    pub(crate) fn cached(&self, unit: &str) -> Option<Arc<KnownUnit>> {
+    pub(crate) fn cached(&self, unit: &str) -> Option<Arc<CachedUnit>> {
         self.known.read().get(unit).cloned()
     }
 
@@ -214,7 +214,7 @@ impl Catalog {
         self.known.write().remove(unit);
     }
 
-    /// Gives a plain address the key that it has by the cached manifest.
+    /// Switches an address to its grouped key if the cached manifest says that its type is grouped.
     pub(crate) fn place(&self, to: Address) -> Address {
         match self.cached(&to.unit) {
             Some(unit) => unit.place(to),
@@ -252,7 +252,7 @@ impl Catalog {
         &self,
         grid: &Grid,
         of: &Address,
-    ) -> Result<Arc<KnownUnit>, Failure> {
+    ) -> Result<Arc<CachedUnit>, Failure> {
         let partition = grid.layout.partition_of(self.place(of.clone()).key);
         self.fetch_any(grid, &of.unit, partition).await
     }
@@ -263,7 +263,7 @@ impl Catalog {
         grid: &Grid,
         unit: &str,
         first: PartitionId,
-    ) -> Result<Arc<KnownUnit>, Failure> {
+    ) -> Result<Arc<CachedUnit>, Failure> {
         let (partitions, mut lookups) = (self.homes.len() as u32, Vec::new());
         for step in 0..partitions.min(LOOKUP_PARTITIONS_MAX) {
             lookups.push(Box::pin(async move {
@@ -286,15 +286,15 @@ impl Catalog {
         grid: &Grid,
         unit: &str,
         partition: PartitionId,
-    ) -> Result<Arc<KnownUnit>, Failure> {
-        let wanted_at = Instant::now();
+    ) -> Result<Arc<CachedUnit>, Failure> {
+        let requested_at = Instant::now();
         let lock = self.lookup_locks[partition.0 as usize].lock();
         let lock = tokio::time::timeout_at(grid.deadline().into(), lock).await;
         let _guard = lock.map_err(|_| Failure::from(grid::GridError::Unavailable))?;
         let cached = self.cached(unit);
         if let Some(known) = cached
             .as_ref()
-            .filter(|known| *known.checked_at.lock() > wanted_at)
+            .filter(|known| *known.checked_at.lock() > requested_at)
         {
             return Ok(Arc::clone(known));
         }
@@ -311,7 +311,7 @@ impl Catalog {
             self.forget(unit);
             return Err(Failure::not_found(format!("no unit `{unit}` is deployed")));
         };
-        let is_same = |known: &Arc<KnownUnit>| {
+        let is_same = |known: &Arc<CachedUnit>| {
             known.version == active.version
                 && known.manifest_json == active.manifest
                 && known.limits == limits
@@ -320,9 +320,9 @@ impl Catalog {
             *known.checked_at.lock() = began;
             return Ok(known);
         }
-        let known = Arc::new(KnownUnit::new(active, limits, grid.layout, began)?);
+        let known = Arc::new(CachedUnit::new(active, limits, grid.layout, began)?);
         let mut all = self.known.write();
-        // Only removed units can make it this long.
+        // Only entries of removed units can make the cache this large.
         if all.len() >= 2 * UNITS_MAX {
             all.clear();
         }

@@ -65,18 +65,18 @@ pub(super) const OUTCOMES: [&str; 4] = ["ok", "rejected", "failed", "busy"];
 
 /// An index into [`OUTCOMES`].
 #[derive(Clone, Copy)]
-pub(crate) enum Tally {
+pub(crate) enum OutcomeLabel {
     Ok,
     Rejected,
     Failed,
     Busy,
 }
 
-pub(super) const fn tally_of(outcome: &Outcome) -> Tally {
+pub(super) const fn outcome_label(outcome: &Outcome) -> OutcomeLabel {
     match outcome {
-        Outcome::Done(_) => Tally::Ok,
-        Outcome::Rejected { .. } | Outcome::Unknown(_) => Tally::Rejected,
-        Outcome::Failed(_) => Tally::Failed,
-        Outcome::Busy(_) => Tally::Busy,
+        Outcome::Done(_) => OutcomeLabel::Ok,
+        Outcome::Rejected { .. } | Outcome::Unknown(_) => OutcomeLabel::Rejected,
+        Outcome::Failed(_) => OutcomeLabel::Failed,
+        Outcome::Busy(_) => OutcomeLabel::Busy,
     }
 }

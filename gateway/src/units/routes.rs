@@ -16,7 +16,7 @@ use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::calls::{COMMAND, QUERY, UnitCall};
-use super::catalog::{KnownUnit, query_latest};
+use super::catalog::{CachedUnit, query_latest};
 use super::documents::{self, takes_text};
 use super::find::FIND;
 use crate::calls::{Call, CallTable};
@@ -111,7 +111,7 @@ async fn typed_fields(
     fields: &str,
 ) -> Result<BTreeMap<String, Box<RawValue>>, Failure> {
     let is_usable =
-        |unit: &Arc<KnownUnit>| unit.is_recent() && unit.handler(to, Kind::Query, name).is_ok();
+        |unit: &Arc<CachedUnit>| unit.is_recent() && unit.handler(to, Kind::Query, name).is_ok();
     let unit = match shared.units.cached(&to.unit).filter(is_usable) {
         Some(unit) => unit,
         None => shared.units.fetch_for(&shared.grid, to).await?,
@@ -148,7 +148,7 @@ async fn list(shared: SharedState) -> HttpResult {
     ok(&json!({"units": active.collect::<Vec<_>>()}))
 }
 
-async fn current(shared: &Shared, unit: UnitPath) -> Result<Arc<KnownUnit>, Failure> {
+async fn current(shared: &Shared, unit: UnitPath) -> Result<Arc<CachedUnit>, Failure> {
     let unit = unit.map(|Path(unit)| unit).unwrap_or_default();
     units::check_name(&unit).map_err(Failure::bad_request)?;
     let known = shared

@@ -18,7 +18,7 @@ use processing_unit::units::{
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{description, existing, has_large_units, refuse_space, statuses};
+use super::{description, require_deployed, has_large_units, reject_if_space, statuses};
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -65,17 +65,17 @@ pub(super) fn check_breaks(
     force: bool,
     allow: &[Class],
 ) -> Result<Vec<String>, Failure> {
-    let (waived, open): (Vec<_>, Vec<_>) = breaks
+    let (waived, unwaived): (Vec<_>, Vec<_>) = breaks
         .into_iter()
         .partition(|one| one.is_waived(force, allow));
-    if open.is_empty() {
-        return Ok(listed(&waived));
+    if unwaived.is_empty() {
+        return Ok(describe_breaks(&waived));
     }
-    let flags: BTreeSet<_> = open
+    let flags: BTreeSet<_> = unwaived
         .iter()
         .map(|one| format!("--allow {}", one.class.name()))
         .collect();
-    let advice = match open.iter().all(|one| one.is_waived(true, &[])) {
+    let advice = match unwaived.iter().all(|one| one.is_waived(true, &[])) {
         true => format!(
             "fix it, or repeat with {} (--force allows all)",
             Vec::from_iter(flags).join(" ")
@@ -84,18 +84,18 @@ pub(super) fn check_breaks(
     };
     Err(refused(format!(
         "this would break existing callers or state; {advice}:\n- {}",
-        listed(&open).join("\n- ")
+        describe_breaks(&unwaived).join("\n- ")
     )))
 }
 
-fn listed(breaks: &[Break]) -> Vec<String> {
+fn describe_breaks(breaks: &[Break]) -> Vec<String> {
     let first = breaks.iter().take(BREAKS_LISTED_MAX);
     let more = breaks.len().saturating_sub(BREAKS_LISTED_MAX);
     let more = (more > 0).then(|| format!("and {more} more"));
     first.map(ToString::to_string).chain(more).collect()
 }
 
-pub(super) fn waivable(name: &str) -> Result<Class, Failure> {
+pub(super) fn parse_break_class(name: &str) -> Result<Class, Failure> {
     name.parse::<Class>().map_err(Failure::bad_request)
 }
 
@@ -106,10 +106,10 @@ pub(super) async fn compare(
     check: fn(&Manifest, &Manifest) -> Vec<Break>,
 ) -> Result<Vec<Break>, Failure> {
     let old = manifest_of(old)?;
-    off_thread(move || check(&old, &new)).await
+    run_blocking(move || check(&old, &new)).await
 }
 
-pub(super) async fn off_thread<T: Send + 'static>(
+pub(super) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Failure> {
     let done = tokio::task::spawn_blocking(work).await;
@@ -179,7 +179,7 @@ fn deploy_options(uri: &Uri) -> Result<DeployOptions, Failure> {
             ("force", None) if matches!(&*value, "true" | "false") => {
                 options.force = value == "true"
             }
-            ("allow", None) => options.allow.push(waivable(&value)?),
+            ("allow", None) => options.allow.push(parse_break_class(&value)?),
             ("webhook", Some((name, url))) => {
                 check_url(Kind::Webhook, name, url)?;
                 options.webhooks.insert(name.to_owned(), url.to_owned());
@@ -255,7 +255,7 @@ pub(crate) async fn deploy(
     let options = deploy_options(&uri)?;
     let upload_lock = Arc::clone(&shared.units.uploads).lock_owned().await;
     let file = body.bytes(FILE_BYTES_MAX).await?;
-    let prepared = off_thread(move || (units::module::prepare(&file), upload_lock))
+    let prepared = run_blocking(move || (units::module::prepare(&file), upload_lock))
         .await?
         .0;
     let (mut release, manifest) = prepared.map_err(refused)?;
@@ -267,7 +267,7 @@ pub(crate) async fn deploy(
     let unit = manifest.name.clone();
     let current = description(&shared, &unit).await?;
     if let Some(current) = &current {
-        refuse_space(&unit, current)?;
+        reject_if_space(&unit, current)?;
     }
     let (epoch, active, pending) = current.map_or((0, None, None), |current| {
         (current.epoch, current.active, current.pending)
@@ -367,7 +367,7 @@ pub(crate) async fn change(
     } = body.json().await?;
     let allow = allow
         .iter()
-        .map(|name| waivable(name))
+        .map(|name| parse_break_class(name))
         .collect::<Result<Vec<_>, _>>()?;
     let action = match action.as_str() {
         "rollback" => Action::Rollback,
@@ -383,10 +383,10 @@ pub(crate) async fn change(
     };
     let current = match epoch {
         Some(_) => description(&shared, &unit).await?,
-        None => Some(existing(&shared, &unit).await?),
+        None => Some(require_deployed(&shared, &unit).await?),
     };
     if let Some(current) = &current {
-        refuse_space(&unit, current)?;
+        reject_if_space(&unit, current)?;
     }
     let expected = epoch
         .or(current.as_ref().map(|current| current.epoch))
@@ -417,7 +417,7 @@ async fn resolve_failed(
     unit: &str,
     discard: bool,
 ) -> HttpResult {
-    existing(shared, unit).await?;
+    require_deployed(shared, unit).await?;
     let fingerprint = format!("{unit} {discard}");
     let commands = shared.units.homes.iter().map(|home| {
         let command = Command::Failed {

@@ -10,7 +10,7 @@ use processing_unit::units::limits::{ENTITY_PAGE_ITEMS_MAX, PAGE_ITEMS_MAX};
 use processing_unit::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
 use uuid::Uuid;
 
-use super::{existing, has_large_units, query_all};
+use super::{require_deployed, has_large_units, query_all};
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
@@ -25,7 +25,7 @@ pub(super) fn check_level(shared: &Shared) -> Result<(), Failure> {
     }
 }
 
-/// `entity` is `type/id`. Its key follows a manifest that was read after `since`.
+/// Resolves `type/id`. The key depends on whether the type is grouped, according to a manifest read after `since`.
 pub(super) async fn address(
     shared: &Shared,
     unit: &str,
@@ -42,7 +42,7 @@ pub(super) async fn address(
     let is_grouped = match shared.units.is_grouped(&shared.grid, &plain, since).await? {
         Some(is_grouped) => is_grouped,
         // A forced deployment may have dropped the type, and left its entities.
-        None => stored(shared, &member).await?.is_some(),
+        None => read_entity(shared, &member).await?.is_some(),
     };
     Ok(if is_grouped { member } else { plain })
 }
@@ -98,14 +98,14 @@ pub(super) async fn entities(
         }
     }
     if found.is_empty() && !unreachable.contains(&0) {
-        existing(&shared, &unit).await?;
+        require_deployed(&shared, &unit).await?;
     }
     found.sort_by_key(|entity| entity.key);
     ok(&page(found, unreachable, |last| last.key.to_string()))
 }
 
 /// The first page of an entity.
-pub(super) async fn stored(
+pub(super) async fn read_entity(
     shared: &Shared,
     of: &Address,
 ) -> Result<Option<Box<EntityDetails>>, Failure> {
@@ -125,7 +125,7 @@ pub(super) async fn entity(shared: SharedState, Path(unit): Path<String>, uri: U
     let of = address(&shared, &unit, &entity.unwrap_or_default(), Instant::now()).await?;
     let query = match paging {
         [None, None, None] => Query::Entity { key: of.key },
-        // Until then every entity fits into one page.
+        // Below the feature level of large units, every entity fits into one page.
         [None, None, _] if !has_large_units(&shared) => Query::Entity { key: of.key },
         _ if !has_large_units(&shared) => {
             let advice = "`prefix` and `after` need a newer feature level: leave them out, or run `grid upgrade finish`";
@@ -147,10 +147,10 @@ pub(super) async fn entity(shared: SharedState, Path(unit): Path<String>, uri: U
 }
 
 fn page_limit(text: Option<&str>) -> Result<u32, Failure> {
-    let most = ENTITY_PAGE_ITEMS_MAX as u32;
-    let limit = text.map_or(Some(most), |text| text.parse().ok());
-    let limit = limit.filter(|limit| (1..=most).contains(limit));
-    limit.ok_or_else(|| Failure::bad_request(format!("`limit` is a number from 1 to {most}")))
+    let max = ENTITY_PAGE_ITEMS_MAX as u32;
+    let limit = text.map_or(Some(max), |text| text.parse().ok());
+    let limit = limit.filter(|limit| (1..=max).contains(limit));
+    limit.ok_or_else(|| Failure::bad_request(format!("`limit` is a number from 1 to {max}")))
 }
 
 /// The lowest position after a cursor.
@@ -166,20 +166,20 @@ fn successor(cursor: &str) -> Option<(Uuid, TaskId)> {
 pub(super) async fn failed(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
     check_level(&shared)?;
     let [entity, after] = parameters(&uri, ["entity", "after"])?;
-    let only = match entity {
+    let entity_key = match entity {
         Some(entity) => Some(address(&shared, &unit, &entity, Instant::now()).await?.key),
         None => None,
     };
     let first = match after {
         Some(cursor) => successor(&cursor).ok_or_else(bad_cursor)?,
-        None => (only.unwrap_or_default(), TaskId::Number(0)),
+        None => (entity_key.unwrap_or_default(), TaskId::Number(0)),
     };
     let request = |home| Query::Failed {
         home,
         unit: unit.clone(),
         first: first.clone(),
     };
-    let (answers, unreachable) = match only {
+    let (answers, unreachable) = match entity_key {
         Some(key) => (
             vec![(0, query_latest(&shared.grid, request(key)).await?)],
             Vec::new(),
@@ -192,12 +192,12 @@ pub(super) async fn failed(shared: SharedState, Path(unit): Path<String>, uri: U
             found.extend(
                 tasks
                     .into_iter()
-                    .filter(|task| only.is_none_or(|key| key == task.key)),
+                    .filter(|task| entity_key.is_none_or(|key| key == task.key)),
             );
         }
     }
     if found.is_empty() && !unreachable.contains(&0) {
-        existing(&shared, &unit).await?;
+        require_deployed(&shared, &unit).await?;
     }
     found.sort_by(|a, b| (a.key, &a.task).cmp(&(b.key, &b.task)));
     ok(&page(found, unreachable, |last| {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::changes::{Started, check_operator, refused, start};
 use super::spaces::definition_of;
-use super::{existing, has_large_units};
+use super::{require_deployed, has_large_units};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::quotas::Meter;
@@ -50,7 +50,7 @@ fn effective(shared: &Shared, limits: &Limits) -> Value {
 }
 
 pub(super) async fn show(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
-    let current = existing(&shared, &unit).await?;
+    let current = require_deployed(&shared, &unit).await?;
     let mut both = [current.limits, Limits::default()];
     if definition_of(&current).is_some() {
         both = both.map(with_space_quotas);
@@ -76,7 +76,7 @@ pub(super) async fn set(
         let advice = "a unit's limits need a newer feature level: upgrade every node, then run `grid upgrade finish`";
         return Err(refused(advice).into());
     }
-    let current = existing(&shared, &unit).await?;
+    let current = require_deployed(&shared, &unit).await?;
     let old = match sent.reset {
         true => Limits::default(),
         false => current.limits,

@@ -25,7 +25,7 @@ use crate::shared::{Shared, SharedState};
 use crate::units::query_latest;
 
 /// A partition that takes longer is reported as unreachable.
-const PARTITION_WAIT: Duration = Duration::from_secs(3);
+const PARTITION_TIMEOUT: Duration = Duration::from_secs(3);
 /// The log lines in one response, over all partitions.
 const LOG_LINES_MAX: usize = 1_000;
 
@@ -57,10 +57,10 @@ fn has_large_units(shared: &Shared) -> bool {
     shared.grid.client.feature_level() >= LEVEL_LARGE_UNITS
 }
 
-/// Sends a query to every partition. Returns the answers with their partitions' numbers, and the numbers of the others.
+/// Sends a query to every partition. Returns the answers with their partitions' numbers, and the unreachable partitions.
 async fn query_all(shared: &Shared, to: impl Fn(Uuid) -> Query) -> (Vec<(u32, Answer)>, Vec<u32>) {
     let query_one =
-        |home: &Uuid| tokio::time::timeout(PARTITION_WAIT, query_latest(&shared.grid, to(*home)));
+        |home: &Uuid| tokio::time::timeout(PARTITION_TIMEOUT, query_latest(&shared.grid, to(*home)));
     let (mut answers, mut unreachable) = (Vec::new(), Vec::new());
     for (partition, result) in (0..).zip(join_all(shared.units.homes.iter().map(query_one)).await) {
         match result {
@@ -71,7 +71,7 @@ async fn query_all(shared: &Shared, to: impl Fn(Uuid) -> Query) -> (Vec<(u32, An
     (answers, unreachable)
 }
 
-/// The coordinator's description of a unit.
+/// A unit's description from partition 0, which coordinates deployments.
 async fn description(shared: &Shared, unit: &str) -> Result<Option<Description>, Failure> {
     units::check_name(unit).map_err(Failure::bad_request)?;
     let (home, unit) = (shared.units.homes[0], unit.to_owned());
@@ -81,7 +81,7 @@ async fn description(shared: &Shared, unit: &str) -> Result<Option<Description>,
     }
 }
 
-async fn existing(shared: &Shared, unit: &str) -> Result<Description, Failure> {
+async fn require_deployed(shared: &Shared, unit: &str) -> Result<Description, Failure> {
     let found = description(shared, unit).await?;
     found.ok_or_else(|| {
         Failure::not_found(format!(
@@ -90,8 +90,8 @@ async fn existing(shared: &Shared, unit: &str) -> Result<Description, Failure> {
     })
 }
 
-/// A slip in a unit's name must not remove or roll back a space.
-fn refuse_space(name: &str, found: &Description) -> Result<(), Failure> {
+/// A typo in a unit's name must not remove or roll back a space.
+fn reject_if_space(name: &str, found: &Description) -> Result<(), Failure> {
     match spaces::definition_of(found) {
         Some(_) => Err(changes::refused(format!(
             "`{name}` is a space, not a unit: see `grid space --help`"
@@ -156,7 +156,7 @@ pub(super) async fn describe(
     Extension(operator): Extension<Operator>,
     Path(unit): Path<String>,
 ) -> HttpResult {
-    let mut found = existing(&shared, &unit).await?;
+    let mut found = require_deployed(&shared, &unit).await?;
     if operator.read_only {
         // The URL of a webhook is often its receiver's only credential. An empty one means that the webhook is off.
         let versions = found.active.iter_mut().chain(&mut found.previous);
@@ -194,7 +194,7 @@ pub(super) async fn logs(shared: SharedState, Path(unit): Path<String>) -> HttpR
         }
     }
     if lines.is_empty() && !unreachable.contains(&0) {
-        existing(&shared, &unit).await?;
+        require_deployed(&shared, &unit).await?;
     }
     lines.sort_by_key(|(partition, line)| (line.at, *partition, line.number));
     lines.drain(..lines.len().saturating_sub(LOG_LINES_MAX));

@@ -19,8 +19,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::changes::{check_operator, execute, refused};
-use super::existing;
-use super::inspection::{address, check_level, stored};
+use super::require_deployed;
+use super::inspection::{address, check_level, read_entity};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
@@ -71,7 +71,7 @@ fn needs_force(reason: &str) -> Failure {
 }
 
 async fn declaration(shared: &Shared, of: &Address) -> Result<EntityManifest, Failure> {
-    let active = existing(shared, &of.unit).await?.active;
+    let active = require_deployed(shared, &of.unit).await?.active;
     let mut manifest =
         manifest_of(&active.ok_or_else(|| refused("the unit has no active version"))?)?;
     let (index, _) = manifest
@@ -88,7 +88,7 @@ async fn check_repair(
     value: &Json,
 ) -> Result<(), Failure> {
     let declared = declaration(shared, to).await?;
-    let entity = stored(shared, to)
+    let entity = read_entity(shared, to)
         .await?
         .ok_or_else(|| needs_force(&format!("{to} does not exist")))?;
     // The schema of an earlier state version is not at hand. The migration that follows the repair reads the value.

@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::changes::{check_breaks, compare, off_thread, refused, start, waivable};
+use super::changes::{check_breaks, compare, run_blocking, refused, start, parse_break_class};
 use super::{UnitSummary, description, statuses};
 use crate::calls::RawRequest;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
@@ -25,7 +25,7 @@ use crate::spaces::query::SpaceQuery;
 use crate::spaces::{Access, read_entry};
 
 /// The longest time for which a response waits until all partitions have applied its change.
-const COMPLETION_WAIT: Duration = Duration::from_secs(5);
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(5);
 const COMPLETION_POLL: Duration = Duration::from_millis(20);
 const MANAGERS_ONLY: &str = "only a manager can change spaces";
 
@@ -33,7 +33,7 @@ pub(super) fn definition_of(found: &Description) -> Option<Definition> {
     Definition::of_manifest(&found.active.as_ref()?.manifest)
 }
 
-fn unknown(name: &str) -> Failure {
+fn space_not_found(name: &str) -> Failure {
     no_space(name, "see `grid space list`")
 }
 
@@ -71,12 +71,12 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
 pub(super) async fn describe(shared: SharedState, Path(name): Path<String>) -> HttpResult {
     let found = description(&shared, &name)
         .await?
-        .ok_or_else(|| unknown(&name))?;
+        .ok_or_else(|| space_not_found(&name))?;
     let (all, unreachable) = statuses(&shared).await;
     let listed = match all.get(&name) {
         Some(listed) if listed.status.is_space => listed,
         None if !unreachable.is_empty() => return Err(grid::GridError::Unavailable.into()),
-        _ => return Err(unknown(&name).into()),
+        _ => return Err(space_not_found(&name).into()),
     };
     let mut summary = summary(&shared, listed, Some(&found));
     summary["unreachable"] = unreachable.into();
@@ -103,7 +103,7 @@ enum Step {
     Nothing,
     /// The same change is under way, with this epoch.
     Await(u64),
-    /// With the breaking changes that were waived.
+    /// Start this action. The list has the breaking changes that were waived.
     Start(Action, Vec<String>),
 }
 
@@ -140,12 +140,12 @@ pub(super) async fn change(
         }
         // With an epoch, the retry of a finished drop gets its first reply.
         ("drop", _) if exists || sent.epoch.is_some() => Step::Start(Action::Remove, Vec::new()),
-        ("drop" | "alter", _) if !exists => return Err(unknown(&name).into()),
+        ("drop" | "alter", _) if !exists => return Err(space_not_found(&name).into()),
         ("alter", _) if sent.definition.is_none() => {
             return Err(Failure::bad_request("`definition` is missing").into());
         }
         ("create" | "alter", _) => {
-            Box::pin(deployment(&shared, (&name, &action), current, sent)).await?
+            Box::pin(plan_deployment(&shared, (&name, &action), current, sent)).await?
         }
         _ => return Err(Failure::not_found("the actions are create, alter and drop").into()),
     };
@@ -159,11 +159,11 @@ pub(super) async fn change(
         ),
     };
     // A slow change goes on by itself, and shows as `pending`.
-    let _ = tokio::time::timeout(COMPLETION_WAIT, completion(&shared, &name, epoch)).await;
+    let _ = tokio::time::timeout(COMPLETION_TIMEOUT, await_completion(&shared, &name, epoch)).await;
     ok(&json!({"space": name, "epoch": epoch, "changed": changed, "forced": forced}))
 }
 
-async fn completion(shared: &Shared, name: &str, epoch: u64) {
+async fn await_completion(shared: &Shared, name: &str, epoch: u64) {
     while let Ok(Some(found)) = description(shared, name).await
         && found.pending.is_some_and(|pending| pending.epoch == epoch)
     {
@@ -171,7 +171,7 @@ async fn completion(shared: &Shared, name: &str, epoch: u64) {
     }
 }
 
-async fn deployment(
+async fn plan_deployment(
     shared: &Shared,
     (name, action): (&str, &str),
     current: Option<&Description>,
@@ -179,10 +179,10 @@ async fn deployment(
 ) -> Result<Step, Failure> {
     let mut allow = Vec::new();
     for class in &sent.allow {
-        allow.push(waivable(class)?);
+        allow.push(parse_break_class(class)?);
     }
     let (definition, space) = (sent.definition.unwrap_or_default(), name.to_owned());
-    let prepared = off_thread(move || definition.prepare(&space)).await?;
+    let prepared = run_blocking(move || definition.prepare(&space)).await?;
     let (release, manifest) = prepared.map_err(Failure::bad_request)?;
     let pending = current.and_then(|found| found.pending.as_ref());
     let forced = match (pending, current.and_then(|found| found.active.as_ref())) {
@@ -225,7 +225,7 @@ pub(super) async fn query(
     uri: Uri,
 ) -> HttpResult {
     let (query, coverage) = SpaceQuery::in_url(&uri, Some(&name))?;
-    let access = Access::of_operator(&shared, operator.caller.user, &name).await?;
+    let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
     ok(&query.page(&shared, &access, coverage).await?)
 }
 
@@ -242,7 +242,7 @@ pub(super) async fn entry(
     }
 
     let EntryKey { key } = RawRequest::Query(&uri).read_described()?;
-    let access = Access::of_operator(&shared, operator.caller.user, &name).await?;
+    let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
     ok(&read_entry(&shared, &access, &key, None)
         .await?
         .ok_or_else(no_entry)?)
@@ -256,6 +256,6 @@ pub(super) async fn bulk(
 ) -> HttpResult {
     operator.require_manager(MANAGERS_ONLY)?;
     let sent: Bulk = body.json_with_values().await?;
-    let access = Access::of_operator(&shared, operator.caller.user, &name).await?;
+    let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
     sent.run(&shared, &access, operator.requester().key).await
 }

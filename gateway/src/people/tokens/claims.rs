@@ -43,7 +43,7 @@ struct Access {
 
 impl Claims {
     /// Whether `typ` is absent or one of these types. This excludes refresh tokens, for example.
-    pub(crate) fn is_of(&self, types: &[&str]) -> bool {
+    pub(crate) fn has_type(&self, types: &[&str]) -> bool {
         self.typ
             .as_deref()
             .is_none_or(|typ| types.iter().any(|known| known.eq_ignore_ascii_case(typ)))
@@ -88,8 +88,8 @@ impl Claims {
         let realm = self.realm_access.iter().flat_map(|access| &access.roles);
         let client = self.resource_access.get(client);
         let client = client.into_iter().flat_map(|access| &access.roles);
-        let keycloaks = realm.chain(client).map(String::as_str);
-        named.iter().filter_map(Value::as_str).chain(keycloaks)
+        let keycloak_roles = realm.chain(client).map(String::as_str);
+        named.iter().filter_map(Value::as_str).chain(keycloak_roles)
     }
 }
 
@@ -146,13 +146,13 @@ mod tests {
 
     #[test]
     fn only_tokens_of_the_wanted_kind_are_taken() {
-        assert!(claims("").is_of(ACCESS_TYPES) && claims("").is_of(ID_TYPES));
-        assert!(claims(r#","typ":"Bearer""#).is_of(ACCESS_TYPES));
-        assert!(!claims(r#","typ":"Bearer""#).is_of(ID_TYPES));
+        assert!(claims("").has_type(ACCESS_TYPES) && claims("").has_type(ID_TYPES));
+        assert!(claims(r#","typ":"Bearer""#).has_type(ACCESS_TYPES));
+        assert!(!claims(r#","typ":"Bearer""#).has_type(ID_TYPES));
         for typ in ["ID", "Refresh", "Offline", "Logout"] {
             let typed = claims(&format!(r#","typ":"{typ}""#));
-            assert!(!typed.is_of(ACCESS_TYPES), "{typ}");
-            assert_eq!(typed.is_of(ID_TYPES), typ == "ID", "{typ}");
+            assert!(!typed.has_type(ACCESS_TYPES), "{typ}");
+            assert_eq!(typed.has_type(ID_TYPES), typ == "ID", "{typ}");
         }
     }
 }

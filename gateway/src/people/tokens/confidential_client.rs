@@ -24,7 +24,7 @@ const RETRY_AFTER_MS: u64 = 2_000;
 /// The path of the discovery document, below the provider's URL.
 const DISCOVERY_PATH: &str = "/.well-known/openid-configuration";
 /// The provider's error codes that mean the user must log in again.
-const LOGIN_OVER: [&str; 4] = [
+const LOGIN_REQUIRED_ERRORS: [&str; 4] = [
     "invalid_grant",
     "login_required",
     "interaction_required",
@@ -113,14 +113,14 @@ impl ConfidentialClient {
     /// # Errors
     /// `unauthenticated` if the user must log in again; `overloaded` or `unavailable` if a retry may succeed.
     pub(crate) async fn redeem(&self, grant: &Grant) -> Result<ProviderTokens, Failure> {
-        let again = |code, text| Failure::retry_after(code, text, RETRY_AFTER_MS);
+        let retry_later = |code, text| Failure::retry_after(code, text, RETRY_AFTER_MS);
         let Ok(_permit) = self.permits.try_acquire() else {
             let text = "too many logins are in progress; try again";
-            return Err(again(ErrorCode::Overloaded, text));
+            return Err(retry_later(ErrorCode::Overloaded, text));
         };
         let why = match self.request_tokens(grant).await {
             Ok(Ok(tokens)) => return Ok(tokens),
-            Ok(Err(rejection)) if LOGIN_OVER.contains(&rejection.error.as_str()) => {
+            Ok(Err(rejection)) if LOGIN_REQUIRED_ERRORS.contains(&rejection.error.as_str()) => {
                 let text = "the identity provider requires a new login";
                 let reason = "login_over";
                 return Err(
@@ -132,7 +132,7 @@ impl ConfidentialClient {
         };
         tracing::warn!(why, "the token request to the identity provider failed");
         let text = "the identity provider is not issuing tokens now; try again";
-        Err(again(ErrorCode::Unavailable, text))
+        Err(retry_later(ErrorCode::Unavailable, text))
     }
 
     /// Sends the token request. The outer error means that there was no readable response.

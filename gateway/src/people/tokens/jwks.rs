@@ -71,24 +71,24 @@ pub(crate) struct KeySource {
 
 impl KeySource {
     /// A source that fetches from the provider's URL.
-    pub(crate) fn url(url: &str, times: (Duration, Duration)) -> Result<Self, KeysError> {
+    pub(crate) fn url(url: &str, refresh_intervals: (Duration, Duration)) -> Result<Self, KeysError> {
         let (client, uri) = ProviderClient::new(url).map_err(|error| match error {
             ProviderUrlError::Insecure => KeysError::Insecure(url.to_owned()),
             ProviderUrlError::NoAuthorities(error) => KeysError::NoAuthorities(error),
         })?;
         let location = KeyLocation::Web(Box::new(client), uri);
-        Ok(Self::new(location, None, times))
+        Ok(Self::new(location, None, refresh_intervals))
     }
 
     /// From a file, which must be readable now.
-    pub(crate) fn file(path: PathBuf, times: (Duration, Duration)) -> Result<Self, KeysError> {
+    pub(crate) fn file(path: PathBuf, refresh_intervals: (Duration, Duration)) -> Result<Self, KeysError> {
         let unusable = |why: String| KeysError::File(format!("{}: {why}", path.display()));
         let text = std::fs::read(&path).map_err(|error| unusable(error.to_string()))?;
         let keys = KeySet::read(&text).map_err(|error| unusable(error.to_string()))?;
         if keys.len() == 0 {
             return Err(unusable("it has no key that can be used".to_owned()));
         }
-        Ok(Self::new(KeyLocation::File(path), Some(keys), times))
+        Ok(Self::new(KeyLocation::File(path), Some(keys), refresh_intervals))
     }
 
     fn new(
@@ -118,7 +118,7 @@ impl KeySource {
             Err(NoKey::Unknown | NoKey::NotFetched) => {}
             found => return found,
         }
-        self.fetch_unless_younger(self.refresh_min).await;
+        self.fetch_unless_recent(self.refresh_min).await;
         self.cached_key(id, algorithm)
     }
 
@@ -133,7 +133,7 @@ impl KeySource {
         let job = self.job.get_or_init(|| job.clone());
         let retry_max = self.refresh.min(RETRY_PAUSE_MAX);
         loop {
-            self.fetch_unless_younger(self.refresh_min).await;
+            self.fetch_unless_recent(self.refresh_min).await;
             let fetched_at = Instant::now();
             while fetched_at.elapsed() < job.retry_pause(retry_max).unwrap_or(self.refresh) {
                 tokio::time::sleep(CHECK_INTERVAL).await;
@@ -142,7 +142,7 @@ impl KeySource {
     }
 
     /// Skips the fetch if the last one is recent, as it is for a task that waited for another's fetch.
-    async fn fetch_unless_younger(&self, age_min: Duration) {
+    async fn fetch_unless_recent(&self, age_min: Duration) {
         let mut last = self.fetching.lock().await;
         if last.is_some_and(|last| last.elapsed() < age_min) {
             return;
@@ -182,13 +182,13 @@ mod tests {
 
     #[test]
     fn keys_come_over_tls_or_from_this_machine() {
-        let times = (Duration::from_secs(1), Duration::from_secs(1));
+        let refresh_intervals = (Duration::from_secs(1), Duration::from_secs(1));
         for good in [
             "http://127.0.0.1:8080/certs",
             "http://localhost/certs",
             "http://[::1]:80/certs",
         ] {
-            assert!(KeySource::url(good, times).is_ok(), "{good}");
+            assert!(KeySource::url(good, refresh_intervals).is_ok(), "{good}");
         }
         for wrong in [
             "http://id.example/certs",
@@ -197,7 +197,7 @@ mod tests {
             "file:///etc/passwd",
             "certs",
         ] {
-            let refused = KeySource::url(wrong, times);
+            let refused = KeySource::url(wrong, refresh_intervals);
             assert!(matches!(refused, Err(KeysError::Insecure(_))), "{wrong}");
         }
     }

@@ -113,7 +113,7 @@ impl IdentityKey {
     ///
     /// # Errors
     /// If the header or the claims cannot be serialised as JSON, which is a bug.
-    pub fn issue(&self, order: &TokenSpec<'_>) -> Result<String, serde_json::Error> {
+    pub fn issue(&self, spec: &TokenSpec<'_>) -> Result<String, serde_json::Error> {
         let id = self.public().id();
         let header = Header {
             alg: "EdDSA",
@@ -122,12 +122,12 @@ impl IdentityKey {
         };
         let claims = Claims {
             iss: OWN_ISSUER,
-            sub: order.user,
+            sub: spec.user,
             aud: OWN_AUDIENCE,
-            iat: order.issued_at_s,
-            nbf: order.issued_at_s,
-            exp: order.issued_at_s.saturating_add(order.life_s),
-            roles: order.roles,
+            iat: spec.issued_at_s,
+            nbf: spec.issued_at_s,
+            exp: spec.issued_at_s.saturating_add(spec.life_s),
+            roles: spec.roles,
         };
         let header = URL_SAFE_NO_PAD.encode(serde_json::to_vec(&header)?);
         let claims = URL_SAFE_NO_PAD.encode(serde_json::to_vec(&claims)?);

@@ -66,7 +66,7 @@ impl VerifiedTokens {
     }
 
     pub(super) fn insert(&self, hash: TokenHash, token: Verified) {
-        // A caller whose roles found no room is told to send the token again.
+        // If the table of unit roles was full, the token is not cached, so that a retry can store its roles.
         if token.caller.unit_roles.is_stored() {
             self.0.insert(hash, Arc::new(token));
         }

@@ -49,7 +49,7 @@ pub enum TokenError {
     Revoked,
     Ticket,
     /// The provider's keys have not been fetched yet. The client should retry.
-    KeysAway,
+    KeysUnavailable,
 }
 
 impl TokenError {
@@ -68,13 +68,13 @@ impl TokenError {
             Self::TooLong => "life_too_long",
             Self::Revoked => "revoked",
             Self::Ticket => "ticket",
-            Self::KeysAway => "keys_away",
+            Self::KeysUnavailable => "keys_away",
         }
     }
 
     pub fn failure(self) -> Failure {
         let text = match self {
-            Self::KeysAway => {
+            Self::KeysUnavailable => {
                 let text = "tokens cannot be verified now; try again";
                 return Failure::retry_after(ErrorCode::Unavailable, text, KEYS_RETRY_AFTER_MS);
             }
@@ -172,7 +172,7 @@ impl ClaimRules {
         }
     }
 
-    fn of_provider(settings: &IdentitySettings) -> Self {
+    fn for_provider(settings: &IdentitySettings) -> Self {
         let (audience, types) = match settings.login_token {
             LoginToken::AccessToken => (settings.audience.clone(), ACCESS_TYPES),
             LoginToken::IdToken => (settings.login_client.clone().unwrap_or_default(), ID_TYPES),
@@ -202,13 +202,13 @@ impl Verifier {
         own_key: Option<&IdentityPublicKey>,
         restricted: Option<Arc<dyn RestrictedKey>>,
     ) -> Result<Self, KeysError> {
-        let times = (
+        let refresh_intervals = (
             Duration::from_secs(settings.jwks_refresh_s),
             Duration::from_millis(settings.jwks_refresh_min_ms),
         );
         let keys = match (&settings.jwks_url, &settings.jwks_file) {
-            (Some(url), _) => Some(KeySource::url(url, times)?),
-            (None, Some(path)) => Some(KeySource::file(path.clone(), times)?),
+            (Some(url), _) => Some(KeySource::url(url, refresh_intervals)?),
+            (None, Some(path)) => Some(KeySource::file(path.clone(), refresh_intervals)?),
             (None, None) => None,
         };
         let grid_key = own_key.map(|key| (key.clone(), None));
@@ -227,7 +227,7 @@ impl Verifier {
         Ok(Self {
             own: own.collect(),
             provider: keys.map(|keys| Provider {
-                rules: ClaimRules::of_provider(settings),
+                rules: ClaimRules::for_provider(settings),
                 has_tenants: !settings.tenants.is_empty(),
                 second_factor_amr: settings.second_factor_amr.clone(),
                 keys,
@@ -274,7 +274,7 @@ impl Verifier {
             }
             return Ok(known.caller);
         }
-        // Boxed, so that the future of every request has no room for a fetch of keys.
+        // Boxed, so that the rarely needed key fetch does not enlarge every request's future.
         let (caller, profile) = Box::pin(self.verify_uncached(token, now_s, sets)).await?;
         let verified = Verified {
             caller,
@@ -335,7 +335,7 @@ impl Verifier {
         let key = key.map_err(|missing| match missing {
             NoKey::Unknown => TokenError::UnknownKey,
             NoKey::OtherAlgorithm => TokenError::Algorithm,
-            NoKey::NotFetched => TokenError::KeysAway,
+            NoKey::NotFetched => TokenError::KeysUnavailable,
         })?;
         let rules = &provider.rules;
         let claims = self.check(token, (&key.decoding, key.algorithm), rules, now_s)?;
@@ -365,7 +365,7 @@ impl Verifier {
         let claims = decode::<Claims>(token, key, &validation)
             .map_err(|error| TokenError::of(error.kind()))?
             .claims;
-        if claims.sub.is_empty() || !claims.is_of(rules.types) {
+        if claims.sub.is_empty() || !claims.has_type(rules.types) {
             return Err(TokenError::Claims);
         }
         if claims.iat > now_s.saturating_add(self.leeway_s) {

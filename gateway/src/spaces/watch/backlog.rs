@@ -19,17 +19,17 @@ const CHANGE_OVERHEAD_BYTES: usize = 128;
 pub(super) struct Queued {
     pub(super) cursor: Cursor,
     pub(super) json: Bytes,
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl Queued {
     /// `None` if the connection has no room left.
-    pub(super) fn new(room: &Arc<Semaphore>, cursor: Cursor, json: Bytes) -> Option<Self> {
+    pub(super) fn new(byte_budget: &Arc<Semaphore>, cursor: Cursor, json: Bytes) -> Option<Self> {
         let bytes = u32::try_from(json.len() + CHANGE_OVERHEAD_BYTES).ok()?;
         Some(Self {
             cursor,
             json,
-            _room: Arc::clone(room).try_acquire_many_owned(bytes).ok()?,
+            _permit: Arc::clone(byte_budget).try_acquire_many_owned(bytes).ok()?,
         })
     }
 }
@@ -50,18 +50,18 @@ pub(super) struct Contents {
 #[derive(Debug)]
 pub(super) struct Backlog {
     contents: Mutex<Contents>,
-    room: Arc<Semaphore>,
+    byte_budget: Arc<Semaphore>,
     /// The only partition of a group.
-    only: Option<PartitionId>,
+    sole_partition: Option<PartitionId>,
     pub(super) changed: Notify,
 }
 
 impl Backlog {
-    pub(super) fn new(room: &Arc<Semaphore>, only: Option<PartitionId>) -> Self {
+    pub(super) fn new(byte_budget: &Arc<Semaphore>, sole_partition: Option<PartitionId>) -> Self {
         Self {
             contents: Mutex::default(),
-            room: Arc::clone(room),
-            only,
+            byte_budget: Arc::clone(byte_budget),
+            sole_partition,
             changed: Notify::new(),
         }
     }
@@ -79,7 +79,7 @@ impl Backlog {
         if contents.closed.is_some() {
             return;
         }
-        match Queued::new(&self.room, cursor, json) {
+        match Queued::new(&self.byte_budget, cursor, json) {
             Some(change) => contents.changes.push(change),
             None => {
                 *contents = Contents {
@@ -105,7 +105,7 @@ impl Listener for Backlog {
     }
 
     fn interrupt(&self, partition: PartitionId, cause: Interruption) {
-        if self.only.is_none_or(|only| only == partition) {
+        if self.sole_partition.is_none_or(|sole_partition| sole_partition == partition) {
             self.contents
                 .lock()
                 .closed
@@ -139,13 +139,13 @@ mod tests {
 
     #[test]
     fn a_full_backlog_frees_its_room_and_takes_nothing_after_the_gap() {
-        let room = Arc::new(Semaphore::new(2 * CHANGE_OVERHEAD_BYTES));
-        let backlog = Backlog::new(&room, None);
+        let byte_budget = Arc::new(Semaphore::new(2 * CHANGE_OVERHEAD_BYTES));
+        let backlog = Backlog::new(&byte_budget, None);
         let push = |index| backlog.push(Cursor::after_entry(PartitionId(0), index), Bytes::new());
         (1..=2).for_each(push);
         assert_eq!(backlog.take().changes.len(), 2);
         (3..=6).for_each(push);
-        assert_eq!(room.available_permits(), 2 * CHANGE_OVERHEAD_BYTES);
+        assert_eq!(byte_budget.available_permits(), 2 * CHANGE_OVERHEAD_BYTES);
         let contents = backlog.take();
         assert_eq!(
             (contents.changes.len(), contents.closed),

@@ -29,14 +29,14 @@ const MESSAGE_BYTES: usize = 32 << 10;
 /// For each partition, the position up to which all changes have been sent.
 pub(super) type Positions = BTreeMap<PartitionId, Cursor>;
 
-/// The connection, as its watches share it.
+/// The state that all watches of one connection share.
 #[derive(Debug)]
 pub(crate) struct Reader {
-    /// With the roles of the latest token.
+    /// The caller, with the roles of their latest token.
     pub(crate) caller: Mutex<Caller>,
     pub(crate) outlet: Arc<Outlet>,
     /// One permit for each byte of backlog.
-    pub(super) room: Arc<Semaphore>,
+    pub(super) byte_budget: Arc<Semaphore>,
     /// A connection holds one page of a snapshot at a time.
     pub(super) paging: AsyncMutex<()>,
     sender: mpsc::Sender<Outgoing>,
@@ -47,7 +47,7 @@ impl Reader {
         Self {
             caller: Mutex::new(caller),
             outlet,
-            room: Arc::new(Semaphore::new(BACKLOG_BYTES_MAX)),
+            byte_budget: Arc::new(Semaphore::new(BACKLOG_BYTES_MAX)),
             paging: AsyncMutex::new(()),
             sender,
         }

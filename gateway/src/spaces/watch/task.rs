@@ -45,7 +45,7 @@ pub(crate) struct Watch {
     access: Access,
     partitions: Vec<PartitionId>,
     /// The partition of a group.
-    only: Option<PartitionId>,
+    sole_partition: Option<PartitionId>,
     plan: Plan,
     head: String,
     /// The client's cursor, until an attempt has used it.
@@ -79,7 +79,7 @@ impl Watch {
             Permission::Read,
         ))
         .await?;
-        let (only, partitions) =
+        let (sole_partition, partitions) =
             partitions_of(shared.grid.layout, request.filter.route(&request.space));
         let head = cursor_head(request.selection, &shared.grid.epoch);
         let from = match &request.from {
@@ -96,7 +96,7 @@ impl Watch {
             filter: request.filter,
             access,
             partitions,
-            only,
+            sole_partition,
             plan,
             head,
             from,
@@ -173,7 +173,7 @@ impl Watch {
             following.push(follow(shared, &self.space, partition));
         }
         let _leases = try_join_all(following).await?;
-        let backlog = Arc::new(Backlog::new(&output.reader.room, self.only));
+        let backlog = Arc::new(Backlog::new(&output.reader.byte_budget, self.sole_partition));
         let listener: Arc<dyn Listener> = backlog.clone();
         let _registration = shared.hub.spaces.add(&self.space, &self.plan, listener);
         output.positions = self.dispatched(shared);
@@ -251,7 +251,7 @@ impl Watch {
                         let [was_inside, is_inside] = self.plan.matches(change);
                         if was_inside || is_inside {
                             let json = change_json(change, is_inside);
-                            let Some(queued) = Queued::new(&output.reader.room, cursor, json)
+                            let Some(queued) = Queued::new(&output.reader.byte_budget, cursor, json)
                             else {
                                 return false;
                             };
@@ -309,7 +309,7 @@ impl Watch {
         partition: PartitionId,
         after: Option<String>,
     ) -> Result<(Page, Cursor), Stopped> {
-        let fresh = Read::AtLeast(shared.hub.registry(partition).cursor());
+        let consistency = Read::AtLeast(shared.hub.registry(partition).cursor());
         let read = spaces::Read::Page {
             home: self
                 .filter
@@ -320,7 +320,7 @@ impl Watch {
             reverse: false,
             limit: FIND_ROWS_MAX,
         };
-        match self.access.read(shared, read, fresh).await {
+        match self.access.read(shared, read, consistency).await {
             Ok((Found::Page(page), position)) => Ok((page, position)),
             Ok(_) => Err(Failure::unexpected("a page was expected").into()),
             // The filter was checked, so the page's cursor is from another index.
@@ -343,7 +343,7 @@ impl Watch {
                 reached = self.dispatched(shared);
                 progress_due = Instant::now() + PROGRESS_PERIOD;
             }
-            // Likewise, so that `synced` follows the changes of a feed that has returned.
+            // Also read before the backlog, so that `synced` is sent only after the changes of a recovered feed.
             let is_stale = shared.hub.is_any_stale(&self.partitions);
             let contents = backlog.take();
             shared

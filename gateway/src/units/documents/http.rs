@@ -57,7 +57,7 @@ pub(crate) fn openapi(manifest: &Manifest, version: u32) -> Value {
             let operation = operation(entity, handler, &mut schemas);
             paths.insert(path, json!({method: operation}));
         }
-        for item in pages::of(entity) {
+        for item in pages::callable_indexes(entity) {
             let path = format!("/v1/units/{unit}/{}/{}", entity.name, item.item.name);
             paths.insert(path, json!({"get": find(entity, item, &mut schemas)}));
         }

@@ -9,7 +9,7 @@ use crate::calls::partial;
 use crate::protocol::schema::{describe, inlined};
 use crate::units::find::UnitFind;
 
-pub(super) fn of(entity: &EntityManifest) -> impl Iterator<Item = &ItemManifest> {
+pub(super) fn callable_indexes(entity: &EntityManifest) -> impl Iterator<Item = &ItemManifest> {
     let items = entity.items.iter();
     items.filter(|one| matches!(one.item.kind, Kind::Index | Kind::Listing) && one.item.has_roles())
 }

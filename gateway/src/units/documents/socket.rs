@@ -40,7 +40,7 @@ pub(crate) fn asyncapi(manifest: &Manifest, version: u32) -> Value {
         for handler in handlers(entity) {
             parts.add_call(entity, handler, &address);
         }
-        for item in pages::of(entity) {
+        for item in pages::callable_indexes(entity) {
             parts.add_find(unit, entity, item);
         }
         // Without a watch handler, clients cannot subscribe to the entity's events.

@@ -25,11 +25,11 @@ fn documents(manifest: &Manifest) -> (Value, Value) {
     both
 }
 
-fn of_module(bytes: &[u8]) -> (Value, Value) {
+fn module_documents(bytes: &[u8]) -> (Value, Value) {
     documents(&module::prepare(bytes).expect("a valid module").1)
 }
 
-fn of_items(items: &Value) -> (Value, Value) {
+fn item_documents(items: &Value) -> (Value, Value) {
     let manifest = json!({"name": "shop", "interface": 2, "roles": ["clerk"], "entities": [{"name": "cart", "state_version": 1, "items": items}]});
     let json = Json::parse(manifest.to_string().as_bytes(), usize::MAX).expect("JSON");
     documents(&Manifest::parse(&json).expect("a valid manifest"))
@@ -77,20 +77,20 @@ fn matching<'a>(document: &'a Value, message: &Value) -> Vec<&'a str> {
 
 #[test]
 fn each_message_of_the_counter_matches_one_description() {
-    let (_, socket) = of_module(COUNTER);
+    let (_, socket) = module_documents(COUNTER);
     let entity = "counter/counter/visits";
     let topic_id = Address::parse(entity).expect("an address").key;
     let add = |entity: &str, amount: Value| json!({"type": "unit_command", "id": 1, "key": "k", "data": {"entity": entity, "name": "add", "input": {"amount": amount}}});
-    let of_topic = |kind: &str, data: Value| json!({"type": kind, "topic": "unit", "topic_id": topic_id, "data": data, "cursor": "c", "epoch": "e", "timestamp": 1});
+    let topic_message = |kind: &str, data: Value| json!({"type": kind, "topic": "unit", "topic_id": topic_id, "data": data, "cursor": "c", "epoch": "e", "timestamp": 1});
     let changed = json!({"entity": entity, "name": "changed", "data": {"value": 3}});
     let examples = json!({
         "counter.add.command": add(entity, json!(1)),
         "counter.get.query": {"type": "unit_query", "data": {"entity": entity, "name": "get"}},
         "counter.subscribe": {"type": "subscribe", "id": 2, "topic": "unit", "entity": entity},
         "counter.unsubscribe": {"type": "unsubscribe", "topic": "unit", "entity": entity},
-        "counter.changed.event": of_topic("unit_event", changed),
-        "snapshot": of_topic("snapshot", json!({"value": 3})),
-        "resumed": of_topic("resumed", json!({"mode": "replayed"})),
+        "counter.changed.event": topic_message("unit_event", changed),
+        "snapshot": topic_message("snapshot", json!({"value": 3})),
+        "resumed": topic_message("resumed", json!({"mode": "replayed"})),
         "reply": {"type": "reply", "id": 1, "data": {"value": 3}},
         "error": {"type": "error", "code": "unit_rejected", "message": "too large", "detail": {"reason": "overflow"}},
     });
@@ -101,7 +101,7 @@ fn each_message_of_the_counter_matches_one_description() {
     for invalid in [
         add(entity, json!("one")),
         add("parking/garage/north", json!(1)),
-        of_topic("snapshot", json!({})),
+        topic_message("snapshot", json!({})),
     ] {
         assert!(matching(&socket, &invalid).is_empty(), "{invalid}");
     }
@@ -109,7 +109,7 @@ fn each_message_of_the_counter_matches_one_description() {
 
 #[test]
 fn parking_has_its_calls_roles_and_webhook() {
-    let (http, _) = of_module(PARKING_2);
+    let (http, _) = module_documents(PARKING_2);
     let path = |name: &str| format!("/v1/units/parking/garage/{{entity_id}}/{name}");
     let names = [
         "confirm", "find", "hold", "open", "overview", "release", "transfer",
@@ -169,7 +169,7 @@ fn recursive_schemas_and_definitions_of_the_same_name_keep_their_meaning() {
         });
         json!({"kind": "command", "name": name, "roles": ["user"], "input": input})
     };
-    let (http, _) = of_items(&json!([command("a", "integer"), command("b", "string")]));
+    let (http, _) = item_documents(&json!([command("a", "integer"), command("b", "string")]));
     let is_valid = |name: &str, child: Value| {
         let path = format!("/v1/units/shop/cart/{{entity_id}}/{name}");
         let body = json!({"children": [{"children": [child]}]});
@@ -195,7 +195,7 @@ fn lists_and_objects_in_a_query_string_are_json() {
     let properties = json!({"after": {"oneOf": [{"type": "string"}, {"type": "null"}]}, "limit": {"type": "integer"}, "tags": {"type": "array"}});
     let input = json!({"type": "object", "properties": properties, "required": ["limit"]});
     let (http, _) =
-        of_items(&json!([{"kind": "query", "name": "list", "roles": ["user"], "input": input}]));
+        item_documents(&json!([{"kind": "query", "name": "list", "roles": ["user"], "input": input}]));
     let parameters = &http["paths"]["/v1/units/shop/cart/{entity_id}/list"]["get"]["parameters"];
     let expected = json!([
         {"$ref": "#/components/parameters/EntityId"},
@@ -209,7 +209,7 @@ fn lists_and_objects_in_a_query_string_are_json() {
 #[test]
 fn only_indexes_with_roles_are_described_and_their_pages_are_typed() {
     let line = json!({"type": "object", "properties": {"price": {"type": "integer"}}});
-    let (http, socket) = of_items(&json!([
+    let (http, socket) = item_documents(&json!([
         {"kind": "collection", "name": "lines", "data": line},
         {"kind": "index", "name": "by_price", "collection": "lines", "fields": ["price"], "roles": ["clerk"]},
         {"kind": "index", "name": "inner", "collection": "lines", "fields": ["price"]},
@@ -240,7 +240,7 @@ fn private_parts_are_left_out_and_equal_names_do_not_collide() {
         {"kind": "collection", "name": "secret", "data": secret},
         {"kind": "watch", "name": "get", "roles": ["user"]},
     ]);
-    let (http, socket) = of_items(&items);
+    let (http, socket) = item_documents(&items);
     assert!(!format!("{http}{socket}").contains("secret"));
     let command = &http["paths"]["/v1/units/shop/cart/{entity_id}/subscribe"]["post"];
     assert!(command.is_object() && command.get("requestBody").is_none());
@@ -253,7 +253,7 @@ fn private_parts_are_left_out_and_equal_names_do_not_collide() {
         assert!(names.contains(&name), "{names:?}");
     }
 
-    let (_, unwatched) = of_items(&json!([items[0], items[1]]));
+    let (_, unwatched) = item_documents(&json!([items[0], items[1]]));
     let names = keys(&unwatched["components"]["messages"]);
     assert_eq!(names, ["cart.subscribe.command", "error", "reply"]);
 }

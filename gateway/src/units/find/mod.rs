@@ -16,7 +16,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use super::callers::identity;
-use super::catalog::{KnownUnit, query_latest};
+use super::catalog::{CachedUnit, query_latest};
 use super::outcomes::failure_of;
 use crate::calls::{Call, CallContext, Cost, Permission};
 use crate::convert::now;
@@ -27,9 +27,9 @@ pub(super) use request::UnitFind;
 
 pub(super) const FIND: &str = "unit_find";
 
-/// The JSON of a page's items. With the cursor it fits into a WebSocket reply.
+/// The size limit for the JSON of a page's items. With the cursor it fits into a WebSocket reply.
 pub(crate) const ITEMS_BYTES_MAX: usize = 112 << 10;
-/// The JSON of an item without its texts.
+/// The size of an item's JSON without its ID, key and value.
 const ITEM_OVERHEAD_BYTES: usize = 32;
 /// Bounds the memory of one request, since each partition may return a full page.
 pub(crate) const PARTITIONS_AT_A_TIME: usize = 16;
@@ -77,7 +77,7 @@ async fn serve(
         units::check_name(name).map_err(Failure::bad_request)?;
     }
     let (caller, roles, own_roles) = identity(shared, &context.by.caller, unit)?;
-    let mut all = Find {
+    let mut unfiltered = Find {
         unit: unit.to_owned(),
         entity: entity.to_owned(),
         name: sent.name.clone(),
@@ -86,10 +86,10 @@ async fn serve(
         own_roles,
         ..Find::default()
     };
-    all.range.limit = 1;
+    unfiltered.range.limit = 1;
     let (known, find) = if let Some(known) = shared.units.cached(unit)
         && known.is_recent()
-        && let Ok(find) = narrow(&known, &all, &sent)
+        && let Ok(find) = narrow(&known, &unfiltered, &sent)
     {
         (known, find)
     } else {
@@ -97,7 +97,7 @@ async fn serve(
             .units
             .fetch_any(&shared.grid, unit, PartitionId(0))
             .await?;
-        let find = narrow(&known, &all, &sent)?;
+        let find = narrow(&known, &unfiltered, &sent)?;
         (known, find)
     };
     let (found, missing) = fill_page(&context, &known, find).await?;
@@ -113,22 +113,22 @@ fn rejection(outcome: Outcome, find: &Find) -> Failure {
 }
 
 /// Adds the request's conditions to a query for all rows, and checks it as the partitions will.
-fn narrow(known: &KnownUnit, all: &Find, sent: &UnitFind) -> Result<Find, Failure> {
+fn narrow(known: &CachedUnit, unfiltered: &Find, sent: &UnitFind) -> Result<Find, Failure> {
     known.require_unit()?;
     let (at, entity) = known
         .interface
-        .entity(&all.entity)
+        .entity(&unfiltered.entity)
         .map_err(Failure::not_found)?;
-    let (_, item, _) = all
+    let (_, item, _) = unfiltered
         .plan(entity)
-        .map_err(|outcome| rejection(outcome, all))?;
+        .map_err(|outcome| rejection(outcome, unfiltered))?;
     let find = Find {
         prefix: sent.prefix.clone().unwrap_or_default(),
-        range: sent.range((&known.manifest.entities[at], item), all.caller)?,
-        ..all.clone()
+        range: sent.range((&known.manifest.entities[at], item), unfiltered.caller)?,
+        ..unfiltered.clone()
     };
     find.plan(entity)
-        .map_err(|outcome| rejection(outcome, all))?;
+        .map_err(|outcome| rejection(outcome, unfiltered))?;
     Ok(find)
 }
 
@@ -136,7 +136,7 @@ fn narrow(known: &KnownUnit, all: &Find, sent: &UnitFind) -> Result<Find, Failur
 /// partitions.
 async fn fill_page(
     context: &CallContext<'_>,
-    known: &KnownUnit,
+    known: &CachedUnit,
     mut find: Find,
 ) -> Result<(Found, usize), Failure> {
     let limit = find.range.limit;
@@ -159,7 +159,7 @@ async fn fill_page(
 
 async fn gather(
     context: &CallContext<'_>,
-    known: &KnownUnit,
+    known: &CachedUnit,
     find: &Find,
     rows_each: u32,
 ) -> Result<(Found, usize), Failure> {
@@ -198,13 +198,13 @@ async fn query_partition(
 /// The number of rows within [`ITEMS_BYTES_MAX`]. The first one always counts, so that paging advances.
 fn fitting_rows(found: &Found) -> usize {
     let mut bytes = 0;
-    let beyond = found.rows.iter().position(|row| {
+    let first_excess = found.rows.iter().position(|row| {
         // Escapes can double an ID or a key.
         let names = 2 * (row.id.len() + row.key.as_ref().map_or(0, String::len));
         bytes += ITEM_OVERHEAD_BYTES + names + row.value.as_str().len();
         bytes > ITEMS_BYTES_MAX
     });
-    beyond.map_or(found.rows.len(), |count| count.max(1))
+    first_excess.map_or(found.rows.len(), |count| count.max(1))
 }
 
 fn page_of(mut found: Found, cursor_tag: &str) -> UnitPage {

@@ -131,7 +131,7 @@ impl UnitFind {
         Ok(find)
     }
 
-    /// Begins each cursor, so that one from another index or direction is an error, and skips no rows. It need not be secret:
+    /// The prefix of each cursor: one from another index or direction is rejected instead of skipping rows. It need not be secret:
     /// a cursor can only narrow the range that the caller may read.
     pub(super) fn cursor_tag(&self) -> String {
         let query = format!(
