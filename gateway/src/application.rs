@@ -53,7 +53,7 @@ pub trait Application: Debug + Send + Sync {
 
     fn topics(&self) -> Box<dyn TopicSource>;
 
-    /// Its codes of the kind [`ErrorCode::Application`], by position.
+    /// The application's codes of the kind [`ErrorCode::Application`], by position.
     fn error_codes(&self) -> &'static [ErrorCode] {
         &[]
     }
@@ -70,7 +70,7 @@ pub trait Application: Debug + Send + Sync {
         Box::pin(async { read.await.map(drop) })
     }
 
-    /// Starts its background tasks.
+    /// Starts the application's background tasks.
     fn start(&self, _: &Arc<Shared>) {}
 
     /// The clients' routes that are not calls, including `GET /v1/login`.
@@ -122,7 +122,7 @@ pub trait Application: Debug + Send + Sync {
         Box::pin(async { Ok((Class::Guest, false)) })
     }
 
-    /// The current end of the history of one of its entities.
+    /// The current end of the history of one of the application's entities.
     fn history_end(&self, _entity: Uuid) -> Pending<'_, Cursor> {
         Box::pin(async { Err(Failure::not_found("there is no such entity")) })
     }

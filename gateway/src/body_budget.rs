@@ -114,7 +114,7 @@ impl BodyBudget {
         pool.reserve(kib(bytes).max(pool.kib / threads), WAIT).await
     }
 
-    /// Reserves memory for decoding an upload. Only the decoder knows the real size, so a small budget lends all it has.
+    /// Reserves memory for decoding an upload. Only the decoder knows the real size, so an estimate above the pool reserves the whole pool.
     pub async fn reserve_decode(&self, bytes: usize) -> Result<Reservation, Failure> {
         let pool = &self.staff_parsed;
         pool.reserve(kib(bytes).min(pool.kib), WAIT).await

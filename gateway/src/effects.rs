@@ -1,4 +1,4 @@
-//! Keeps the errors of a request with several steps true.
+//! Prevents a request with several steps from reporting "nothing was done" after one step was applied.
 //!
 //! `overloaded`, `rate_limited`, `quota_exceeded`, `memory_full` and a plain `unavailable` promise that nothing was done. Each
 //! request therefore runs in a [`scope`], the functions that send commands [`record`] those that may have changed something, and

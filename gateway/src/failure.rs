@@ -199,7 +199,7 @@ impl From<GridError> for Failure {
     }
 }
 
-/// A fallible future that crosses a crate's boundary.
+/// A boxed fallible future, for the methods of trait objects.
 pub type Pending<'a, T> = BoxFuture<'a, Result<T, Failure>>;
 
 #[cfg(test)]

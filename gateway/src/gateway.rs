@@ -255,8 +255,8 @@ impl Gateway {
     #[async_recursion]
     pub async fn disconnect_clients(&self) {
         self.shared.tasks.closing.cancel();
-        let numbers = self.shared.connections.numbers();
-        for batch in numbers.chunks(disconnect_batch_size(numbers.len())) {
+        let ids = self.shared.connections.ids();
+        for batch in ids.chunks(disconnect_batch_size(ids.len())) {
             self.shared.connections.disconnect_clients(batch);
             tokio::time::sleep(Duration::from_millis(DISCONNECT_PAUSE_MS)).await;
         }
@@ -333,12 +333,12 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
     let task = Arc::clone(shared);
     tasks.start(jobs.run(&ISOLATION, |_| async move {
         let is_isolated = || task.hub.has_stale_feed() && task.is_cut_off();
-        task.connections.close_when(is_isolated).await;
+        task.connections.close_when_isolated(is_isolated).await;
     }));
     let task = Arc::clone(shared);
     tasks.start(jobs.run(&LOAD, |_| async move {
         task.connections
-            .keep_reporting(&task.grid.client, &task.metrics.served)
+            .keep_reporting_load(&task.grid.client, &task.metrics.served)
             .await;
     }));
     let task = Arc::clone(shared);

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::context::{CallContext, CallResponse, Work};
 use super::operation::Requester;
-use super::raw_request::{PathValues, RawRequest, fields_of};
+use super::raw_request::{PathValues, RawRequest, path_param_names};
 use super::{cached, partial};
 use crate::connection::inbox::Inbox;
 use crate::failure::{Failure, Pending};
@@ -184,7 +184,7 @@ impl Call {
             quota: (method == Method::GET).then_some(Quota::Requests),
             method,
             path,
-            address: fields_of(path),
+            address: path_param_names(path),
             alias: None,
             number: 0,
             action: Action {
@@ -411,7 +411,7 @@ impl Call {
         (address, sent): (&PathValues<'_>, RawRequest<'_>),
         stray: &str,
     ) -> Result<(), Failure> {
-        let (known, is_closed) = self.known.get_or_init(|| {
+        let (known, denies_unknown) = self.known.get_or_init(|| {
             let schema = self.request_schema().unwrap_or_default();
             (
                 KnownFields::of(&schema),
@@ -430,7 +430,7 @@ impl Call {
         };
         // Calls that take unknown fields leave the name `user` to their clients.
         let is_personal = matches!(self.permission(), Permission::Known | Permission::Owner)
-            && (*is_closed || !self.takes_input());
+            && (*denies_unknown || !self.takes_input());
         let effective = EffectiveRequest {
             path: &path,
             is_command: self.is_command(),

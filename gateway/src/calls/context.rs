@@ -25,7 +25,7 @@ pub struct CallContext<'a> {
     pub is_draining: bool,
     /// The request's JSON.
     pub json: &'a str,
-    /// How fresh an answer must be.
+    /// The read consistency that the client requested.
     pub fresh: Read,
     /// Whether a list may leave out partitions that do not answer.
     pub coverage: Coverage,
@@ -69,7 +69,7 @@ impl<'a> CallContext<'a> {
         Ok(sent.to_string())
     }
 
-    /// How an entity is to be read; another partition's cursor says nothing about it.
+    /// The read consistency for an entity. Rejects a cursor of another partition.
     pub fn read_mode_for(&self, entity: Uuid) -> Result<Read, Failure> {
         let partition = self.shared.grid.layout.partition_of(entity);
         match self.fresh {
@@ -155,11 +155,11 @@ impl<T: Serialize + JsonSchema + 'static> CallResponse for Partial<T> {
 }
 
 /// The initial capacity of a response buffer, in bytes.
-const ANSWER_BYTES: usize = 384;
+const RESPONSE_BYTES: usize = 384;
 
 impl CallResult {
     pub fn new(response: &impl Serialize, ignored_fields: Vec<String>) -> Result<Self, Failure> {
-        let mut json = Vec::with_capacity(ANSWER_BYTES);
+        let mut json = Vec::with_capacity(RESPONSE_BYTES);
         let failed = |_| Failure::new(ErrorCode::Internal, "the response could not be serialised");
         serde_json::to_writer(&mut json, response).map_err(failed)?;
         Ok(Self {

@@ -77,7 +77,7 @@ impl Call {
             let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
             call.check_decoded(context.by, (address, raw), ignored)?;
             let (request, ignored) = decoded?;
-            // An `async` block that awaits it would have room for it twice.
+            // An `async` block that awaited this future would store it twice.
             let work = serve(context, ids, request);
             Ok(Box::pin(
                 work.map(|done| serialise_response(&done?, ignored)),

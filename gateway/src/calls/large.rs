@@ -30,9 +30,9 @@ pub(crate) struct LargeRequest {
     call: &'static Call,
     caller: Caller,
     key: Option<String>,
-    address: [Option<String>; 2],
+    path_values: [Option<String>; 2],
     /// The guard, if the start of the body did not name the entity.
-    unchecked: Option<&'static dyn BodyGuard>,
+    pending_guard: Option<&'static dyn BodyGuard>,
     lane: Lane,
     _received: Reservation,
 }
@@ -41,7 +41,7 @@ impl LargeRequest {
     /// Authorises a request by the `start` of its body, and reserves memory for a body of `length` bytes.
     pub(crate) async fn admit(
         (shared, by): (&Arc<Shared>, Requester<'_>),
-        (call, address): (&'static Call, &PathValues<'_>),
+        (call, path_values): (&'static Call, &PathValues<'_>),
         (start, length): (&[u8], usize),
     ) -> Result<Self, Failure> {
         let entity = call
@@ -65,8 +65,8 @@ impl LargeRequest {
             call,
             caller: by.caller,
             key: by.key.map(str::to_owned),
-            address: address.clone().map(|part| part.map(Text::into_string)),
-            unchecked: call.guard.filter(|_| entity.is_none()),
+            path_values: path_values.clone().map(|part| part.map(Text::into_string)),
+            pending_guard: call.guard.filter(|_| entity.is_none()),
             lane,
         })
     }
@@ -81,7 +81,7 @@ impl LargeRequest {
         let scan = move || {
             let json = shape::checked_text(body)?;
             let entity = self
-                .unchecked
+                .pending_guard
                 .and_then(|guard| entity_in(guard.entity_field()?, json.as_bytes()));
             let per_byte = self.call.guard.map_or(0, BodyGuard::memory_per_byte);
             let bytes = parsing_bytes(&json).max(json.len() * per_byte);
@@ -90,9 +90,9 @@ impl LargeRequest {
         let (json, entity, bytes, this) = match lane {
             // Such a body has at most 256 KiB, and each further thread would keep memory of its own.
             Lane::Public => scan()?,
-            Lane::Staff => spawn_blocking(scan).await.map_err(|_| stopped())??,
+            Lane::Staff => spawn_blocking(scan).await.map_err(|_| interrupted())??,
         };
-        if let Some(guard) = this.unchecked.filter(|_| entity.is_some()) {
+        if let Some(guard) = this.pending_guard.filter(|_| entity.is_some()) {
             let context = context_for(&this.shared, this.requester(), this.call);
             guard.authorise(context, entity).await?;
         }
@@ -111,14 +111,14 @@ impl LargeRequest {
             let work = this.work(form(&json)).instrument(span);
             Handle::current().block_on(client_left.run_until_cancelled(work))
         });
-        work.await.ok().flatten().ok_or_else(stopped)?
+        work.await.ok().flatten().ok_or_else(interrupted)?
     }
 
     async fn work(&self, raw: RawRequest<'_>) -> Result<CallResult, Failure> {
-        let address = self.address.each_ref();
-        let address = address.map(|part| part.as_deref().map(|part| Text(part.into())));
+        let path_values = self.path_values.each_ref();
+        let path_values = path_values.map(|part| part.as_deref().map(|part| Text(part.into())));
         let by = (&*self.shared, self.requester());
-        let work = self.call.begin(by, (&address, raw), Read::Linearizable);
+        let work = self.call.begin(by, (&path_values, raw), Read::Linearizable);
         effects::track(work?).await
     }
 
@@ -137,7 +137,7 @@ fn context_for<'a>(shared: &'a Shared, by: Requester<'a>, call: &Call) -> CallCo
     }
 }
 
-fn stopped() -> Failure {
+fn interrupted() -> Failure {
     let text = "the request was interrupted: send it again with the same key";
     Failure::outcome_unknown(text)
 }

@@ -73,12 +73,12 @@ impl<'a> RawRequest<'a> {
 
     /// Whether a field that the request's type lacks belongs to the path parameters or the envelope.
     fn is_expected(self, name: &str, address: &[String]) -> bool {
-        let is_of_address = address.iter().any(|field| field == name);
+        let is_path_param = address.iter().any(|field| field == name);
         match self {
             Self::Query(_) | Self::Body(_) => false,
-            Self::Data(_) => is_of_address,
+            Self::Data(_) => is_path_param,
             Self::Message(_) => {
-                is_of_address || matches!(name, "type" | "id" | "key" | "traceparent")
+                is_path_param || matches!(name, "type" | "id" | "key" | "traceparent")
             }
         }
     }
@@ -191,7 +191,7 @@ impl<T: PathParams> PathParams for (Uuid, T) {
 }
 
 /// The field names of a route's parameters in messages: `event_id` and `hold_id` for `/v1/events/{id}/holds/{hold_id}`.
-pub(super) fn fields_of(path: &str) -> Vec<String> {
+pub(super) fn path_param_names(path: &str) -> Vec<String> {
     let before = path.split('/');
     let parts = before.clone().skip(1).zip(before);
     let field = |(part, before): (&str, &str)| match part.strip_prefix('{')?.strip_suffix('}')? {

@@ -24,20 +24,20 @@ const ISOLATION_POLL: Duration = Duration::from_millis(250);
 /// The open connections of this gateway, at most `connections_max`.
 #[derive(Debug, Default)]
 pub(crate) struct Connections {
-    next: AtomicU64,
+    next_id: AtomicU64,
     open: Mutex<BTreeMap<u64, (Arc<Outlet>, Caller)>>,
     drained: AtomicU64,
 }
 
 impl Connections {
     pub(super) fn open(&self, outlet: Arc<Outlet>, caller: Caller) -> u64 {
-        let number = self.next.fetch_add(1, Ordering::Relaxed);
-        self.open.lock().insert(number, (outlet, caller));
-        number
+        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
+        self.open.lock().insert(id, (outlet, caller));
+        id
     }
 
-    pub(super) fn close(&self, number: u64) {
-        self.open.lock().remove(&number);
+    pub(super) fn close(&self, id: u64) {
+        self.open.lock().remove(&id);
     }
 
     pub(crate) fn count(&self) -> u64 {
@@ -45,7 +45,7 @@ impl Connections {
     }
 
     /// Keeps the connections and the request rate in this process's load reports current.
-    pub(crate) async fn keep_reporting(&self, router: &grid::Router, served: &RequestStats) {
+    pub(crate) async fn keep_reporting_load(&self, router: &grid::Router, served: &RequestStats) {
         loop {
             router.report_connections(self.count());
             let (before, began) = (served.finished(), Instant::now());
@@ -66,21 +66,21 @@ impl Connections {
     }
 
     /// The IDs of the open connections, for [`Self::disconnect_clients`].
-    pub(crate) fn numbers(&self) -> Vec<u64> {
+    pub(crate) fn ids(&self) -> Vec<u64> {
         self.open.lock().keys().copied().collect()
     }
 
     /// Makes the given connections drain and send `goodbye`.
-    pub(crate) fn disconnect_clients(&self, numbers: &[u64]) {
+    pub(crate) fn disconnect_clients(&self, ids: &[u64]) {
         let open = self.open.lock();
-        for (outlet, _) in numbers.iter().filter_map(|number| open.get(number)) {
+        for (outlet, _) in ids.iter().filter_map(|id| open.get(id)) {
             outlet.end(EndReason::Draining);
         }
     }
 
     /// Updates a connection's caller after a token refresh.
-    pub(super) fn renew(&self, number: u64, renewed: Caller) {
-        if let Some((_, caller)) = self.open.lock().get_mut(&number) {
+    pub(super) fn renew(&self, id: u64, renewed: Caller) {
+        if let Some((_, caller)) = self.open.lock().get_mut(&id) {
             *caller = renewed;
         }
     }
@@ -105,7 +105,7 @@ impl Connections {
 
     /// Sends all clients to other gateways, once each time that this one becomes isolated. Clients that return may stay, because
     /// stale reads still work. Runs for the lifetime of the gateway.
-    pub(crate) async fn close_when(&self, is_isolated: impl Fn() -> bool) {
+    pub(crate) async fn close_when_isolated(&self, is_isolated: impl Fn() -> bool) {
         let mut was_isolated = false;
         loop {
             tokio::time::sleep(ISOLATION_POLL).await;

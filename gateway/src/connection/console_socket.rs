@@ -37,13 +37,13 @@ pub(crate) async fn upgrade(shared: SharedState, mut request: Request<Body>) -> 
     let peer = request.extensions().get::<PeerAddress>().copied();
     let address = shared.identity.address_of(peer, request.headers());
     let extensions = request.extensions_mut();
-    let places = (
+    let permits = (
         extensions.remove::<ConnectionPermit>(),
         extensions.remove::<Peer>(),
     );
     let upgraded = hyper::upgrade::on(&mut request);
     shared.tasks.clone().spawn_until_stop(async move {
-        let _places = places;
+        let _permits = permits;
         match upgraded.await.ok().and_then(upgrade::transport) {
             Some((Transport::Plain(stream), read)) => {
                 Box::pin(run(&shared, stream, read, address)).await
@@ -121,7 +121,7 @@ async fn send_overviews<S: AsyncRead + AsyncWrite + Unpin>(
     loop {
         tokio::select! {
             changed = overviews.changed() => changed.ok()?,
-            // The client has nothing more to say. The library answers its pings.
+            // The client sends no message after its token. The library answers its pings.
             message = socket.next() => match message?.ok()? {
                 Message::Ping(_) | Message::Pong(_) => continue,
                 _ => return Some((1_000, "")),

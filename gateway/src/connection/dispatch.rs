@@ -56,13 +56,13 @@ fn candidates(plain: Option<&Address>) -> Vec<Topic> {
 
 impl Session {
     /// Starts the request in a message, or replies to it immediately.
-    pub(super) fn take_request(&mut self, text: &str) {
+    pub(super) fn handle_request(&mut self, text: &str) {
         let allowed = self.count_message();
         let envelope = match Envelope::read(text, self.shared.calls) {
             Ok(envelope) => envelope,
             Err(bad) => {
                 let failure = Failure::bad_request(bad.reason);
-                return self.refuse(RequestKind::Unreadable, bad.id, failure);
+                return self.reject(RequestKind::Unreadable, bad.id, failure);
             }
         };
         let kind = work::kind_of(&envelope.request);
@@ -70,7 +70,7 @@ impl Session {
             Failure::retry_after(ErrorCode::RateLimited, "too many messages", retry_after_ms)
         });
         if let Err(failure) = allowed.and_then(|()| self.admit_request(&envelope.request)) {
-            return self.refuse(kind, envelope.id, failure);
+            return self.reject(kind, envelope.id, failure);
         }
         match envelope.request {
             Request::Authenticate { token } => {
@@ -90,28 +90,28 @@ impl Session {
                 pace,
                 entity,
             } => {
-                let past = ResumeRequest { from, epoch };
+                let resume = ResumeRequest { from, epoch };
                 let candidates = candidates(entity.as_deref());
                 let watch = entity.map(|entity| subscription(&self.shared, *entity, &self.caller));
                 let watch = match watch.transpose() {
                     Ok(watch) => watch,
-                    Err(failure) => return self.refuse(kind, envelope.id, failure),
+                    Err(failure) => return self.reject(kind, envelope.id, failure),
                 };
                 let topic = watch.as_ref().map_or(topic, |watch| unit_topic(&watch.to));
-                self.take_topic_request(TopicRequest {
+                self.handle_topic_request(TopicRequest {
                     id: envelope.id.map(Box::from),
                     topic: topic.of(self.caller.user.0),
                     candidates,
-                    options: Some(Options::Entity(pace, watch, past)),
+                    options: Some(Options::Entity(pace, watch, resume)),
                 });
             }
-            Request::Watch(request) => self.take_topic_request(TopicRequest {
+            Request::Watch(request) => self.handle_topic_request(TopicRequest {
                 id: envelope.id.map(Box::from),
                 topic: request.topic,
                 candidates: Vec::new(),
                 options: Some(Options::Space(request)),
             }),
-            Request::Unsubscribe { topic, entity } => self.take_topic_request(TopicRequest {
+            Request::Unsubscribe { topic, entity } => self.handle_topic_request(TopicRequest {
                 id: envelope.id.map(Box::from),
                 topic: topic.of(self.caller.user.0),
                 candidates: candidates(entity.as_deref()),
@@ -127,11 +127,11 @@ impl Session {
                     .admit(call_message.call.class, text.len())
                 {
                     Ok(permit) => permit,
-                    Err(failure) => return self.refuse(kind, envelope.id, failure),
+                    Err(failure) => return self.reject(kind, envelope.id, failure),
                 };
                 if let Some(new_inbox) = call_message.call.inbox {
                     let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));
-                    inbox.enter(call_message.raw(), (self.caller.user, self.number));
+                    inbox.enter(call_message.raw(), (self.caller.user, self.connection_id));
                 }
                 let (shared, call) = (
                     Arc::clone(&self.shared),
@@ -143,7 +143,7 @@ impl Session {
             Request::Batch(calls) => {
                 let permit = match self.shared.admission.admit(CommandClass::New, text.len()) {
                     Ok(permit) => permit,
-                    Err(failure) => return self.refuse(kind, envelope.id, failure),
+                    Err(failure) => return self.reject(kind, envelope.id, failure),
                 };
                 let calls = calls.into_iter().map(|call| self.admit_batched(call));
                 let (shared, id) = (Arc::clone(&self.shared), envelope.id.map(Box::from));
@@ -174,7 +174,7 @@ impl Session {
             );
             return self.watches().takes.push(Box::pin(work));
         };
-        self.refuse(work::kind_of(&envelope.request), envelope.id, failure);
+        self.reject(work::kind_of(&envelope.request), envelope.id, failure);
     }
 
     /// Checks the rate limits of the IP address and the user, and authorises the request.
@@ -230,10 +230,10 @@ impl Session {
         &self,
         call: Result<Envelope<'_>, BadMessage<'_>>,
     ) -> Result<OwnedCall, Bytes> {
-        let refuse = |id: Option<&str>, failure| message::error(id, &failure);
-        let envelope = call.map_err(|bad| refuse(bad.id, Failure::bad_request(bad.reason)))?;
+        let reject = |id: Option<&str>, failure| message::error(id, &failure);
+        let envelope = call.map_err(|bad| reject(bad.id, Failure::bad_request(bad.reason)))?;
         let Request::Call(call_message) = envelope.request else {
-            return Err(refuse(
+            return Err(reject(
                 envelope.id,
                 Failure::unexpected("a call was expected"),
             ));
@@ -241,22 +241,22 @@ impl Session {
         if take::may_wait(call_message) {
             let text =
                 "a take with `wait_ms` would delay the whole batch: send it in its own message";
-            return Err(refuse(envelope.id, Failure::bad_request(text)));
+            return Err(reject(envelope.id, Failure::bad_request(text)));
         }
         match self.admit_request(&envelope.request) {
             Ok(()) => Ok(OwnedCall::new(&envelope, call_message)),
-            Err(failure) => Err(refuse(envelope.id, failure)),
+            Err(failure) => Err(reject(envelope.id, failure)),
         }
     }
 
     /// Opens a unit's subscription again, under the key that its entity has turned out to have.
-    pub(super) fn move_subscription(&mut self, moved: work::Moved) {
-        self.unsubscribe(moved.from);
-        self.take_topic_request(TopicRequest {
-            id: moved.id,
-            topic: unit_topic(&moved.watch.to),
+    pub(super) fn resubscribe(&mut self, retry: work::Resubscribe) {
+        self.unsubscribe(retry.from);
+        self.handle_topic_request(TopicRequest {
+            id: retry.id,
+            topic: unit_topic(&retry.watch.to),
             candidates: Vec::new(),
-            options: Some(Options::Entity(moved.pace, Some(moved.watch), moved.past)),
+            options: Some(Options::Entity(retry.pace, Some(retry.watch), retry.resume)),
         });
         self.resume_topic_requests();
     }
@@ -264,12 +264,12 @@ impl Session {
     /// Continues with the requests that have waited for a subscription to open.
     pub(super) fn resume_topic_requests(&mut self) {
         for request in std::mem::take(&mut self.deferred) {
-            self.take_topic_request(request);
+            self.handle_topic_request(request);
         }
     }
 
     /// A topic's requests run one after another, so that each gets its own answer and the last one decides.
-    fn take_topic_request(&mut self, request: TopicRequest) {
+    fn handle_topic_request(&mut self, request: TopicRequest) {
         let is_opening = |topic: &Topic| self.outlet.is_opening(*topic);
         if is_opening(&request.topic) || request.candidates.iter().any(is_opening) {
             return self.deferred.push(request);
@@ -292,10 +292,10 @@ impl Session {
         };
         if !self.outlet.begin(topic) {
             let failure = Failure::bad_request("too many subscriptions on one connection");
-            return self.refuse(RequestKind::Subscribe, id.as_deref(), failure);
+            return self.reject(RequestKind::Subscribe, id.as_deref(), failure);
         }
-        let (pace, watch, past) = match options {
-            Options::Entity(pace, watch, past) => (pace, watch, past),
+        let (pace, watch, resume) = match options {
+            Options::Entity(pace, watch, resume) => (pace, watch, resume),
             Options::Space(request) => {
                 self.watches().stop(topic);
                 let work = work::watch(Arc::clone(&self.shared), self.caller, id, *request);
@@ -304,7 +304,7 @@ impl Session {
         };
         self.outlet.set_request_id(topic, id.clone());
         let subscriber = Subscriber {
-            key: (self.caller.user, self.number),
+            key: (self.caller.user, self.connection_id),
             address: self.caller.address,
             outlet: Arc::clone(&self.outlet),
             request_id: id,
@@ -312,7 +312,7 @@ impl Session {
             watch,
         };
         let shared = Arc::clone(&self.shared);
-        let work = work::subscribe(shared, subscriber, topic, past);
+        let work = work::subscribe(shared, subscriber, topic, resume);
         self.in_flight.push(Box::pin(work));
     }
 
@@ -348,7 +348,7 @@ impl Session {
         }
         self.shared
             .hub
-            .unregister(topic, (self.caller.user, self.number));
+            .unregister(topic, (self.caller.user, self.connection_id));
     }
 
     fn reply(&mut self, kind: RequestKind, id: Option<&str>, data: &impl Serialize) {
@@ -356,7 +356,7 @@ impl Session {
         self.socket.push_text(&message::reply(id, data));
     }
 
-    pub(super) fn refuse(&mut self, kind: RequestKind, id: Option<&str>, failure: Failure) {
+    pub(super) fn reject(&mut self, kind: RequestKind, id: Option<&str>, failure: Failure) {
         let reply = message::error(id, &failure);
         let result = Err::<(), _>(failure);
         self.shared.metrics.finished(kind, &result, Duration::ZERO);

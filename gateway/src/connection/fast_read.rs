@@ -22,7 +22,7 @@ const WHOLE_TEXT: u8 = 0x81;
 /// In the second byte: the payload is masked, as every client's must be.
 const MASKED: u8 = 0x80;
 /// In the second byte: the length is in the next two bytes.
-const LONGER: u8 = 126;
+const LENGTH_16_BIT: u8 = 126;
 const MASK_BYTES: usize = 4;
 
 /// Unmasks and returns the text if `bytes` is exactly one frame with a complete text message of at most `bytes_max`.
@@ -31,10 +31,10 @@ const MASK_BYTES: usize = 4;
 /// Returns any other input unchanged.
 pub(super) fn whole_text(bytes: &mut [u8], bytes_max: usize) -> Result<&str, &[u8]> {
     let (start, length) = match *bytes {
-        [WHOLE_TEXT, second, high, low, ..] if second == MASKED | LONGER => {
+        [WHOLE_TEXT, second, high, low, ..] if second == MASKED | LENGTH_16_BIT => {
             (4 + MASK_BYTES, usize::from(u16::from_be_bytes([high, low])))
         }
-        [WHOLE_TEXT, second, ..] if (MASKED..MASKED | LONGER).contains(&second) => {
+        [WHOLE_TEXT, second, ..] if (MASKED..MASKED | LENGTH_16_BIT).contains(&second) => {
             (2 + MASK_BYTES, usize::from(second & !MASKED))
         }
         _ => return Err(bytes),
@@ -69,26 +69,26 @@ pub(super) struct LibrarySocket {
     /// Bytes that were already read from the socket, and that the library has yet to consume.
     unread: Bytes,
     /// An upper bound on the library's buffered bytes of upcoming messages, including `unread`.
-    held: usize,
+    buffered_bytes: usize,
 }
 
 impl LibrarySocket {
     pub(super) fn new(socket: ConnectionSocket, unread: Vec<u8>) -> Self {
         Self {
             socket,
-            held: unread.len(),
+            buffered_bytes: unread.len(),
             unread: unread.into(),
         }
     }
 
     /// Whether the socket's next byte is certain to start a message. After a fragmented message, this is no longer known.
     pub(super) const fn is_between_messages(&self) -> bool {
-        self.held == 0
+        self.buffered_bytes == 0
     }
 
     /// Hands the library bytes that the fast path cannot handle.
     pub(super) fn hand_over(&mut self, read: &[u8]) {
-        self.held = read.len();
+        self.buffered_bytes = read.len();
         self.unread = Bytes::copy_from_slice(read);
     }
 
@@ -105,7 +105,7 @@ impl LibrarySocket {
         let (first, rest) = read.split_at(read.len().min(buffer.remaining()));
         buffer.put_slice(first);
         self.unread = Bytes::copy_from_slice(rest);
-        self.held = self.held.saturating_add(read.len());
+        self.buffered_bytes = self.buffered_bytes.saturating_add(read.len());
         Poll::Ready(Ok(()))
     }
 
@@ -116,7 +116,7 @@ impl LibrarySocket {
             126..65_536 => 4,
             _ => 10,
         };
-        self.held = self.held.saturating_sub(head + MASK_BYTES + bytes);
+        self.buffered_bytes = self.buffered_bytes.saturating_sub(head + MASK_BYTES + bytes);
     }
 }
 
@@ -135,12 +135,12 @@ impl AsyncRead for LibrarySocket {
             }
             return Poll::Ready(Ok(()));
         }
-        if self.held >= SHORT_FRAME_BYTES_MAX {
+        if self.buffered_bytes >= SHORT_FRAME_BYTES_MAX {
             return self.poll_read_ahead(cx, buffer);
         }
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;
-        self.held = self.held.saturating_add(buffer.filled().len() - before);
+        self.buffered_bytes = self.buffered_bytes.saturating_add(buffer.filled().len() - before);
         Poll::Ready(Ok(()))
     }
 }

@@ -49,7 +49,7 @@ pub(crate) enum CloseCause {
 }
 
 impl CloseCause {
-    pub(crate) fn of_reason(reason: EndReason) -> Self {
+    pub(crate) fn from_reason(reason: EndReason) -> Self {
         match reason {
             EndReason::Draining => Self::Draining,
             EndReason::SlowConsumer => Self::SlowConsumer,
@@ -59,7 +59,7 @@ impl CloseCause {
         }
     }
 
-    pub(crate) fn of_error(error: &Error) -> Self {
+    pub(crate) fn from_error(error: &Error) -> Self {
         match error {
             Error::Capacity(CapacityError::MessageTooLong { .. }) => Self::MessageTooLarge,
             Error::Utf8(_) => Self::InvalidUtf8,
@@ -107,12 +107,12 @@ impl CloseCause {
 /// partially written frame, or empty.
 pub(crate) async fn close(
     mut socket: WebSocketStream<LibrarySocket>,
-    ending: CloseCause,
+    cause: CloseCause,
     frames: VecDeque<Bytes>,
     goodbye: Bytes,
 ) {
     let timeout = Duration::from_millis(GOODBYE_TIMEOUT_MS);
-    match ending {
+    match cause {
         CloseCause::Broken => return,
         CloseCause::Closed => {
             // Polling flushes the reply to the client's close frame.
@@ -132,14 +132,14 @@ pub(crate) async fn close(
         for frame in frames {
             socket.get_mut().write_all(frame).await?;
         }
-        if ending == CloseCause::MessageTooLarge {
+        if cause == CloseCause::MessageTooLarge {
             let failure = Failure::new(ErrorCode::MessageTooLarge, "the message is too large");
             socket.feed(text(message::error(None, &failure))?).await?;
         }
         socket.feed(text(goodbye)?).await?;
         let close = CloseFrame {
-            code: ending.close_code(),
-            reason: Utf8Bytes::from_static(ending.reason()),
+            code: cause.close_code(),
+            reason: Utf8Bytes::from_static(cause.reason()),
         };
         socket.send(Message::Close(Some(close))).await
     };

@@ -9,7 +9,7 @@ use crate::topics::subscribers::SubscriberKey;
 
 /// A connection has at most one, created by the first call that needs it.
 pub trait Inbox: Send {
-    /// Runs before each such call starts.
+    /// Runs before each call that uses the inbox starts.
     fn enter(&mut self, request: RawRequest<'_>, connection: SubscriberKey);
 
     /// Wakes `waker` when a message arrives.

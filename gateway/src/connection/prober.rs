@@ -39,7 +39,7 @@ impl Shared {
         {
             Some("the node is starting")
         } else {
-            self.readiness.history.lock().problem(Instant::now())
+            self.readiness.history.lock().unready_reason(Instant::now())
         }
     }
 }
@@ -70,16 +70,16 @@ pub(crate) async fn keep_probing(shared: &Shared) {
             peers,
             is_late: started.elapsed() > wait + OVERRUN_MAX,
         };
-        let is_suspect = {
+        let has_recent_fault = {
             let mut history = shared.readiness.history.lock();
             history.record(&round, Instant::now());
-            history.is_suspect()
+            history.has_recent_fault()
         };
         let reason = shared.unready_reason();
         if let Some(reason) = reason.filter(|_| was_ready && !shared.is_draining()) {
             tracing::warn!(reason, "the gateway is no longer ready; see `grid doctor`");
         }
-        let is_steady = was_ready && reason.is_none() && !is_suspect && !round.peers.is_in_minority;
+        let is_steady = was_ready && reason.is_none() && !has_recent_fault && !round.peers.is_in_minority;
         let is_grid_slow =
             !round.has_answer && !round.peers.is_in_minority && round.peers.working.is_empty();
         wait = if is_grid_slow {

@@ -1,7 +1,7 @@
 //! Whether load balancers should send clients to this gateway: the rule. [`super::prober`] supplies the observations.
 //!
-//! A gateway steps aside only for a fault of its own, because its clients gain nothing from moving if all gateways share the
-//! fault. A partition that does not answer is the gateway's fault if the gateway is on the small side of a network partition, or
+//! A gateway reports "not ready" only for a fault of its own, because its clients gain nothing from moving if all gateways share the
+//! fault. A partition that does not answer is the gateway's fault if the gateway is on the minority side of a network partition, or
 //! if that partition works for another node. A gateway that no partition answers is not ready either.
 //!
 //! Only quorums are checked. A leader that is overloaded or has a full disk reports that on each request.
@@ -17,14 +17,14 @@ use parking_lot::Mutex;
 /// After this long without an answer, a partition counts as lost. Longer than several elections, and shorter than the request
 /// timeout.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
-/// The gateway steps aside for two faulty rounds that are at least this far apart, so that it ignores a single hiccup.
+/// The gateway reports "not ready" for two faulty rounds that are at least this far apart, so that it ignores a single hiccup.
 const FAULT_SPAN_MIN: Duration = Duration::from_millis(900);
 /// Faults are forgotten after this long without another.
-const FAULT_MEMORY: Duration = Duration::from_secs(60);
-/// How long the gateway stays out after its last fault, so that a flapping link does not keep drawing clients.
-const HOLD: Duration = Duration::from_secs(10);
+const FAULT_RETENTION: Duration = Duration::from_secs(60);
+/// How long the gateway stays unready after its last fault, so that a flapping link does not keep drawing clients.
+const COOLDOWN: Duration = Duration::from_secs(10);
 /// The same, if the fault has come back after the gateway's return.
-const RELAPSE_HOLD: Duration = Duration::from_secs(30);
+const RELAPSE_COOLDOWN: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
@@ -40,7 +40,7 @@ pub(crate) struct Readiness {
 impl Readiness {
     /// Whether the probes allow clients.
     pub(crate) fn is_serving(&self) -> bool {
-        self.history.lock().problem(Instant::now()).is_none()
+        self.history.lock().unready_reason(Instant::now()).is_none()
     }
 }
 
@@ -51,7 +51,7 @@ pub(super) struct Round {
     pub(super) failing: BTreeSet<PartitionId>,
     pub(super) halted: BTreeSet<PartitionId>,
     pub(super) peers: PeerReadiness,
-    /// The process was too busy to keep its timeouts. Stepping aside for that would pass the overload on to the others.
+    /// The process was too busy to keep its timeouts. Reporting "not ready" for that would pass the overload on to the others.
     pub(super) is_late: bool,
 }
 
@@ -60,8 +60,8 @@ pub(super) struct Round {
 struct Faults {
     first: Instant,
     last: Instant,
-    /// Counted from `last`; zero until the gateway steps aside.
-    hold: Duration,
+    /// Counted from `last`; zero until the gateway reports "not ready".
+    cooldown: Duration,
     reason: &'static str,
 }
 
@@ -81,8 +81,8 @@ pub(super) struct ProbeHistory {
 
 impl ProbeHistory {
     /// Why the gateway should get no clients.
-    pub(super) fn problem(&self, now: Instant) -> Option<&'static str> {
-        if let Some(faults) = self.faults.filter(|faults| now - faults.last < faults.hold) {
+    pub(super) fn unready_reason(&self, now: Instant) -> Option<&'static str> {
+        if let Some(faults) = self.faults.filter(|faults| now - faults.last < faults.cooldown) {
             Some(faults.reason)
         } else if self.answered_at.is_none_or(|at| now - at > SILENCE_MAX) {
             Some("no partition answers")
@@ -92,7 +92,7 @@ impl ProbeHistory {
     }
 
     /// Whether the gateway has had a fault of its own lately.
-    pub(super) fn is_suspect(&self) -> bool {
+    pub(super) fn has_recent_fault(&self) -> bool {
         self.faults.is_some()
     }
 
@@ -112,7 +112,7 @@ impl ProbeHistory {
             }
         }
         self.faults
-            .take_if(|faults| now - faults.last > FAULT_MEMORY);
+            .take_if(|faults| now - faults.last > FAULT_RETENTION);
         match self.own_fault(round) {
             Some(reason) if self.has_started && !round.is_late => self.record_fault(reason, now),
             Some(_) => {}
@@ -143,15 +143,15 @@ impl ProbeHistory {
         let faults = self.faults.get_or_insert(Faults {
             first: now,
             last: now,
-            hold: Duration::ZERO,
+            cooldown: Duration::ZERO,
             reason,
         });
-        if faults.hold.is_zero() {
+        if faults.cooldown.is_zero() {
             if now - faults.first >= FAULT_SPAN_MIN {
-                faults.hold = HOLD;
+                faults.cooldown = COOLDOWN;
             }
-        } else if now - faults.last >= faults.hold {
-            faults.hold = RELAPSE_HOLD;
+        } else if now - faults.last >= faults.cooldown {
+            faults.cooldown = RELAPSE_COOLDOWN;
         }
         (faults.last, faults.reason) = (now, reason);
     }
@@ -182,7 +182,7 @@ mod tests {
             round.peers.is_another_ready = kind != 'a';
             now += Duration::from_secs(1);
             history.record(&round, now);
-            history.problem(now).map_or('+', |_| '-')
+            history.unready_reason(now).map_or('+', |_| '-')
         });
         states.collect()
     }

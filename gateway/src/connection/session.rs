@@ -38,16 +38,16 @@ use crate::topics::{EndReason, Outlet};
 /// The burst size of a connection's message rate limit.
 const MESSAGES_BURST_MAX: u64 = 4_000;
 /// The refill interval of that limit: 2,000 messages a second.
-const MESSAGE_PAUSE: Duration = Duration::from_micros(500);
+const MESSAGE_REFILL_INTERVAL: Duration = Duration::from_micros(500);
 /// A client that blocks writes for this long is a slow consumer.
 const WRITE_TIMEOUT_MS: u64 = 20_000;
 
 /// Without a staff role, a connection is not read while its long messages in flight have this many bytes. A gateway would
-/// otherwise hold 64 of the longest messages for each free guest.
+/// otherwise hold 64 of the longest messages for each guest, and anybody can be a guest.
 const LONG_BYTES_IN_FLIGHT_MAX: usize = 32 << 10;
 
 /// The message rate limit of one connection.
-const MESSAGES: RateLimit = RateLimit::burst(MESSAGES_BURST_MAX, MESSAGE_PAUSE);
+const MESSAGE_RATE_LIMIT: RateLimit = RateLimit::burst(MESSAGES_BURST_MAX, MESSAGE_REFILL_INTERVAL);
 
 /// A connection's state. Its request handling is in `dispatch`.
 pub(super) struct Session {
@@ -56,7 +56,7 @@ pub(super) struct Session {
     pub(super) caller: Caller,
     /// The rate limits of the connection's IP address and user.
     pub(super) quota: Quota,
-    pub(super) number: u64,
+    pub(super) connection_id: u64,
     pub(super) outlet: Arc<Outlet>,
     pub(super) in_flight: InFlight,
     /// Requests whose topic is being opened. They count as in flight.
@@ -79,7 +79,7 @@ pub(super) struct Session {
 }
 
 /// When the caller's session expires, by the local clock.
-fn end_of(caller: &Caller, now: Instant) -> Option<Instant> {
+fn session_expiry(caller: &Caller, now: Instant) -> Option<Instant> {
     let end_ms = i64::try_from(caller.expires_at_s?.checked_mul(1_000)?).ok()?;
     let left_ms = end_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
     Some(now + Duration::from_millis(u64::try_from(left_ms).unwrap_or(0)))
@@ -127,7 +127,7 @@ pub(super) async fn run(
         false => shared.settings.message_bytes_max.min(BODY_BYTES_MAX),
     };
     let socket = Socket::new(stream, read, with_envelope(message_bytes_max)).await;
-    let number = shared.connections.open(Arc::clone(&outlet), caller);
+    let connection_id = shared.connections.open(Arc::clone(&outlet), caller);
     // Revocation or shutdown may have happened while the connection was being set up.
     if shared.identity.is_revoked(&caller) {
         outlet.end(EndReason::Revoked);
@@ -143,7 +143,7 @@ pub(super) async fn run(
         socket,
         caller,
         quota,
-        number,
+        connection_id,
         outlet,
         in_flight: InFlight::default(),
         deferred: Vec::new(),
@@ -155,10 +155,10 @@ pub(super) async fn run(
         opened: now,
         last_received: now,
         pinged: now,
-        end: end_of(&caller, now),
+        end: session_expiry(&caller, now),
         shared,
     };
-    let ending = poll_fn(|cx| session.poll_run(cx)).await;
+    let cause = poll_fn(|cx| session.poll_run(cx)).await;
     drop(session.watches.take());
     let Session {
         shared,
@@ -170,33 +170,33 @@ pub(super) async fn run(
     } = session;
     drop(in_flight);
     if let Some(inbox) = inbox {
-        inbox.close((caller.user, number));
+        inbox.close((caller.user, connection_id));
     }
     // From here on, only pending frames and the goodbye are written. A slow consumer's pending frames are dropped.
-    outlet.end(match ending {
+    outlet.end(match cause {
         CloseCause::SlowConsumer => EndReason::SlowConsumer,
         _ => EndReason::Draining,
     });
     let cursors = outlet.cursors();
     for (topic, _) in &cursors {
-        shared.hub.unregister(*topic, (caller.user, number));
+        shared.hub.unregister(*topic, (caller.user, connection_id));
     }
-    shared.connections.close(number);
+    shared.connections.close(connection_id);
     shared.metrics.connections.decrement(1.0);
-    if ending == CloseCause::SlowConsumer {
+    if cause == CloseCause::SlowConsumer {
         shared.metrics.slow_disconnects.increment(1);
     }
-    tracing::debug!(user = %caller.user, reason = ending.reason(), "a connection ends");
+    tracing::debug!(user = %caller.user, reason = cause.reason(), "a connection ends");
     let rng = &shared.edge.rng;
-    let retry_after_ms = match ending {
+    let retry_after_ms = match cause {
         CloseCause::Draining => shared.connections.reconnect_after_ms(rng),
         CloseCause::Stale => shared.connections.spread_reconnect_ms(rng),
         _ => rng.retry_after_ms(),
     };
-    let goodbye = message::goodbye(ending.reason(), retry_after_ms, &cursors);
-    let (stream, unsent) = socket.end(ending);
+    let goodbye = message::goodbye(cause.reason(), retry_after_ms, &cursors);
+    let (stream, unsent) = socket.end(cause);
     // Boxed, so that the session's future does not reserve this memory for its whole lifetime.
-    Box::pin(goodbye::close(stream, ending, unsent, goodbye)).await;
+    Box::pin(goodbye::close(stream, cause, unsent, goodbye)).await;
 }
 
 impl Session {
@@ -209,20 +209,20 @@ impl Session {
         loop {
             let ended = self.outlet.ended();
             if let Some(reason) = ended.filter(|reason| *reason != EndReason::Draining) {
-                return Poll::Ready(CloseCause::of_reason(reason));
+                return Poll::Ready(CloseCause::from_reason(reason));
             }
             let is_draining = ended.is_some();
             let mut progressed = false;
             if now >= self.timer_due
-                && let Poll::Ready(ending) = self.poll_timer(cx)
+                && let Poll::Ready(cause) = self.poll_timer(cx)
             {
-                return Poll::Ready(ending);
+                return Poll::Ready(cause);
             }
             if !is_draining && !has_no_input {
                 match self.poll_requests(cx, &mut has_no_input) {
                     // If the socket is empty, no further pass is needed: new requests are polled below, and wake this task.
                     Ok(took) => progressed |= took && !has_no_input,
-                    Err(ending) => return Poll::Ready(ending),
+                    Err(cause) => return Poll::Ready(cause),
                 }
             }
             let mut has_reply = false;
@@ -234,7 +234,7 @@ impl Session {
             if let Some(inbox) = &self.inbox {
                 inbox.register(cx.waker());
             }
-            while self.socket.blocked.is_none()
+            while self.socket.blocked_since.is_none()
                 && let Some(message) = self.inbox.as_ref().and_then(|inbox| inbox.take())
             {
                 progressed = true;
@@ -244,18 +244,18 @@ impl Session {
                 progressed |= watches.poll(cx, &mut self.socket);
             }
             progressed |= self.take_events();
-            // An entry completes many requests at once. All of their replies are built before the first is written, because each
+            // A log entry completes many requests at once. All of their replies are built before the first is written, because each
             // write evicts this code from the processor's caches.
             if has_reply && !is_resumed {
                 self.has_yielded = true;
                 cx.waker().wake_by_ref();
                 return Poll::Pending;
             }
-            let was_blocked = self.socket.blocked.is_some();
-            let room = self.shared.settings.requests_in_flight_max;
-            match self.socket.poll_write(cx, room) {
+            let was_blocked = self.socket.blocked_since.is_some();
+            let in_flight_max = self.shared.settings.requests_in_flight_max;
+            match self.socket.poll_write(cx, in_flight_max) {
                 Poll::Ready(Ok(())) => {
-                    self.socket.blocked = None;
+                    self.socket.blocked_since = None;
                     // A draining session keeps write ownership of the socket, and waits only for in-flight requests.
                     let is_released = self.outlet.release_writer();
                     progressed |= was_blocked || !(is_released || is_draining);
@@ -266,9 +266,9 @@ impl Session {
                         return Poll::Ready(CloseCause::Draining);
                     }
                 }
-                Poll::Ready(Err(error)) => return Poll::Ready(CloseCause::of_error(&error)),
+                Poll::Ready(Err(error)) => return Poll::Ready(CloseCause::from_error(&error)),
                 Poll::Pending => {
-                    self.socket.blocked.get_or_insert_with(Instant::now);
+                    self.socket.blocked_since.get_or_insert_with(Instant::now);
                 }
             }
             // Only a read that finds the socket empty registers a wake-up. If reading stopped for lack of capacity instead, it
@@ -293,8 +293,8 @@ impl Session {
                 return Poll::Ready(CloseCause::SessionExpired);
             }
             let write_timeout = Duration::from_millis(WRITE_TIMEOUT_MS);
-            let blocked = self.socket.blocked;
-            if blocked.is_some_and(|since| now >= since + write_timeout) {
+            let blocked_since = self.socket.blocked_since;
+            if blocked_since.is_some_and(|since| now >= since + write_timeout) {
                 return Poll::Ready(CloseCause::SlowConsumer);
             }
             let ping_interval = Duration::from_millis(settings.ping_interval_ms.max(1));
@@ -303,7 +303,7 @@ impl Session {
             if now >= ping_due {
                 self.pinged = now;
                 ping_due = now + ping_interval;
-                if blocked.is_none() && self.socket.ping().is_err() {
+                if blocked_since.is_none() && self.socket.ping().is_err() {
                     return Poll::Ready(CloseCause::Broken);
                 }
             }
@@ -331,10 +331,10 @@ impl Session {
     }
 
     fn can_take_request(&mut self) -> bool {
-        let room = self.shared.settings.requests_in_flight_max;
-        self.socket.blocked.is_none()
-            && self.in_flight.len() + self.deferred.len() < room
-            && self.socket.waiting() < room
+        let in_flight_max = self.shared.settings.requests_in_flight_max;
+        self.socket.blocked_since.is_none()
+            && self.in_flight.len() + self.deferred.len() < in_flight_max
+            && self.socket.waiting() < in_flight_max
             && self.has_room_for_long_messages()
     }
 
@@ -360,14 +360,14 @@ impl Session {
                     break;
                 }
                 Poll::Ready(Ok(None)) => return Err(CloseCause::Closed),
-                Poll::Ready(Err(error)) => return Err(CloseCause::of_error(&error)),
+                Poll::Ready(Err(error)) => return Err(CloseCause::from_error(&error)),
                 Poll::Ready(Ok(Some(incoming))) => incoming,
             };
             took = true;
             self.last_received = Instant::now();
             let message = match incoming {
                 Incoming::Text(text) => {
-                    self.take_request(text);
+                    self.handle_request(text);
                     continue;
                 }
                 Incoming::Message(message) => message,
@@ -377,11 +377,11 @@ impl Session {
                     if text.len() > SHORT_FRAME_BYTES_MAX {
                         self.long_bytes = self.long_bytes.saturating_add(text.len());
                     }
-                    self.take_request(text.as_str());
+                    self.handle_request(text.as_str());
                 }
                 Message::Binary(_) => {
                     let failure = Failure::bad_request("messages are JSON text, not binary");
-                    self.refuse(RequestKind::Unreadable, None, failure);
+                    self.reject(RequestKind::Unreadable, None, failure);
                 }
                 Message::Close(_) => return Err(CloseCause::Closed),
                 // Control frames bypass request handling, so they are rate-limited here to bound their CPU cost.
@@ -401,11 +401,11 @@ impl Session {
     /// The retry delay in milliseconds, if the limit is exceeded.
     pub(super) fn count_message(&self) -> Result<(), u64> {
         let since = self.last_received.saturating_duration_since(self.opened);
-        self.messages.take(MESSAGES, since.as_nanos() as u64)
+        self.messages.take(MESSAGE_RATE_LIMIT, since.as_nanos() as u64)
     }
 
     /// Applies a refreshed token.
-    fn renewed(&mut self, caller: Caller) {
+    fn apply_renewal(&mut self, caller: Caller) {
         let sets = &self.shared.identity.unit_roles;
         let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles
             || !sets.includes(caller.unit_roles, self.caller.unit_roles);
@@ -414,8 +414,8 @@ impl Session {
             *watches.reader.caller.lock() = caller;
         }
         self.outlet.set_viewer(caller.actor());
-        self.end = end_of(&caller, Instant::now());
-        self.shared.connections.renew(self.number, caller);
+        self.end = session_expiry(&caller, Instant::now());
+        self.shared.connections.renew(self.connection_id, caller);
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);
         } else if has_lost_roles
@@ -432,11 +432,11 @@ impl Session {
             WorkOutcome::Reply(reply) => return self.socket.push(reply.into_wire()),
             WorkOutcome::Renewed { caller, reply } => {
                 if let Some(caller) = caller {
-                    self.renewed(caller);
+                    self.apply_renewal(caller);
                 }
                 return self.socket.push_text(&reply);
             }
-            WorkOutcome::Moved(moved) => return self.move_subscription(*moved),
+            WorkOutcome::Resubscribe(retry) => return self.resubscribe(*retry),
             WorkOutcome::Watching(watch, reply) => {
                 self.outlet.detach(watch.topic());
                 self.socket.push_text(&reply);
@@ -468,7 +468,7 @@ impl Session {
 
     /// Moves queued events to the socket, unless writes are blocked.
     fn take_events(&mut self) -> bool {
-        if self.socket.blocked.is_some() {
+        if self.socket.blocked_since.is_some() {
             return false;
         }
         let mut took = self.drain_queue() | self.report_stale_topics();

@@ -47,7 +47,7 @@ pub(super) struct Socket {
     /// The unwritten remainder of the current batch of frames.
     writing: Bytes,
     /// When writes became blocked, if they are.
-    pub(super) blocked: Option<Instant>,
+    pub(super) blocked_since: Option<Instant>,
 }
 
 impl Socket {
@@ -70,7 +70,7 @@ impl Socket {
             message_bytes_max,
             out: VecDeque::new(),
             writing: Bytes::new(),
-            blocked: None,
+            blocked_since: None,
         }
     }
 
@@ -181,9 +181,9 @@ impl Socket {
     /// client is a slow consumer.
     pub(super) fn end(
         self,
-        ending: CloseCause,
+        cause: CloseCause,
     ) -> (WebSocketStream<LibrarySocket>, VecDeque<Bytes>) {
-        let mut unsent = match ending {
+        let mut unsent = match cause {
             CloseCause::Closed | CloseCause::Broken => return (self.stream, VecDeque::new()),
             CloseCause::SlowConsumer => VecDeque::new(),
             _ => self.out,

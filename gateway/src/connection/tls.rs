@@ -68,7 +68,7 @@ pub enum TlsError {
     },
     /// The key does not match the certificate, or their type is unsupported.
     #[error("the key in {} cannot be used with the certificate in {}: {source}", key_file.display(), certificate_file.display())]
-    Unfit {
+    UnusableKey {
         /// The certificate's path.
         certificate_file: PathBuf,
         /// The key's path.
@@ -202,7 +202,7 @@ fn acceptor(
     let chain = chain.ok_or_else(|| empty(certificate_file, "certificate"))?;
     let key =
         PrivateKeyDer::from_pem_slice(&texts.key).map_err(|_| empty(key_file, "secret key"))?;
-    let unfit = |source| TlsError::Unfit {
+    let unusable_key = |source| TlsError::UnusableKey {
         certificate_file: certificate_file.clone(),
         key_file: key_file.clone(),
         source,
@@ -213,7 +213,7 @@ fn acceptor(
         .map_err(TlsError::Unavailable)?
         .with_no_client_auth()
         .with_single_cert(chain, key)
-        .map_err(unfit)?;
+        .map_err(unusable_key)?;
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     config.ticketer = ring::Ticketer::new().map_err(TlsError::Unavailable)?;
     Ok(TlsAcceptor::from(Arc::new(config)))

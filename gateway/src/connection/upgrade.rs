@@ -54,7 +54,7 @@ pub(crate) async fn upgrade(
     let upgraded = hyper::upgrade::on(&mut request);
     let tasks = shared.tasks.clone();
     tasks.spawn(async move {
-        let _places = (permit, peer);
+        let _permits = (permit, peer);
         let Ok(upgraded) = upgraded.await else {
             return;
         };

@@ -64,12 +64,12 @@ impl Watches {
             self.unread_bytes += reply.wire().len();
             socket.push(reply.into_wire());
         }
-        if socket.blocked.is_none() {
+        if socket.blocked_since.is_none() {
             self.unread_bytes = 0;
         } else if self.unread_bytes > BACKLOG_BYTES_MAX {
             self.reader.outlet.end(EndReason::SlowConsumer);
         }
-        while socket.blocked.is_none()
+        while socket.blocked_since.is_none()
             && socket.waiting() < before + READY_MESSAGES_MAX
             && let Poll::Ready(Some(message)) = self.messages.poll_recv(cx)
         {

@@ -34,7 +34,7 @@ use crate::spaces::within_batch;
 use crate::topics::{Opening, ResumeRequest, Subscriber};
 
 /// The maximum size of a list in a WebSocket reply. Many replies can queue up for a client that does not read.
-const LONG_ANSWER_BYTES_MAX: usize = 128 << 10;
+const LONG_RESPONSE_BYTES_MAX: usize = 128 << 10;
 
 #[derive(Debug)]
 pub(crate) enum WorkOutcome {
@@ -45,7 +45,7 @@ pub(crate) enum WorkOutcome {
         topic: Topic,
         result: Result<Opening, Bytes>,
     },
-    Moved(Box<Moved>),
+    Resubscribe(Box<Resubscribe>),
     /// The watch of a space was admitted, with this reply.
     Watching(Box<Watch>, Bytes),
     /// A token refresh finished. `caller` is `None` if it failed.
@@ -57,13 +57,13 @@ pub(crate) enum WorkOutcome {
 
 /// A subscription that was tried under the wrong key, because the gateway did not know whether the entity's type is grouped.
 #[derive(Debug)]
-pub(crate) struct Moved {
+pub(crate) struct Resubscribe {
     pub(super) from: Topic,
     pub(super) id: Option<Box<str>>,
     pub(super) pace: Pace,
     /// With the right key.
     pub(super) watch: Box<units::Call>,
-    pub(super) past: ResumeRequest,
+    pub(super) resume: ResumeRequest,
 }
 
 pub(crate) fn kind_of(request: &Request<'_>) -> RequestKind {
@@ -95,7 +95,7 @@ pub(crate) fn command(
     }
 }
 
-/// Runs a take that may wait. Such takes have their own limit instead of a permit, and their time is no latency.
+/// Runs a take that may wait. Such takes have their own limit instead of a permit, and their wait does not count as latency.
 pub(crate) async fn waiting_take(
     shared: Arc<Shared>,
     caller: Caller,
@@ -131,7 +131,7 @@ pub(crate) async fn batch(
     }
     let took = started.elapsed();
     shared.metrics.count(RequestKind::Batch, None, took);
-    WorkOutcome::Reply(message::answers(id.as_deref(), &answers))
+    WorkOutcome::Reply(message::batch_reply(id.as_deref(), &answers))
 }
 
 async fn batched<'a>(
@@ -180,7 +180,7 @@ fn reply(
     let (id, call) = (request.id(), request.message().call);
     let kind = RequestKind::Call(call.number);
     let result = result.and_then(|response| {
-        if response.json.len() > LONG_ANSWER_BYTES_MAX && call.may_have_long_response() {
+        if response.json.len() > LONG_RESPONSE_BYTES_MAX && call.may_have_long_response() {
             let text = "the answer is too long for a message: ask for less, or over HTTP";
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
@@ -188,7 +188,7 @@ fn reply(
     });
     shared.metrics.finished(kind, &result, started.elapsed());
     match &result {
-        Ok(response) => message::reply_of(id, &response.json),
+        Ok(response) => message::reply_from_json(id, &response.json),
         Err(failure) => Frame::pooled(&[&message::error(id, failure)]),
     }
 }
@@ -276,7 +276,7 @@ pub(crate) async fn renew(
 }
 
 /// The entity's address by the current manifest, if that differs.
-async fn corrected(shared: &Shared, to: &Address, since: Instant) -> Option<Address> {
+async fn corrected_address(shared: &Shared, to: &Address, since: Instant) -> Option<Address> {
     let grouped = shared.units.is_grouped(&shared.grid, to, since.into_std());
     let grouped = grouped.await.ok()??;
     let current = Address::of(&to.unit, &to.entity, &to.id, grouped).ok()?;
@@ -310,25 +310,25 @@ pub(crate) async fn subscribe(
     shared: Arc<Shared>,
     subscriber: Subscriber,
     topic: Topic,
-    past: ResumeRequest,
+    resume: ResumeRequest,
 ) -> WorkOutcome {
     let started = Instant::now();
-    let result = shared.hub.open(&subscriber, topic, &past).await;
+    let result = shared.hub.open(&subscriber, topic, &resume).await;
     if let Err(failure) = &result
         && !matches!(
             failure.code,
             ErrorCode::Forbidden | ErrorCode::Unauthenticated
         )
         && let Some(mut watch) = subscriber.watch
-        && let Some(to) = corrected(&shared, &watch.to, started).await
+        && let Some(to) = corrected_address(&shared, &watch.to, started).await
     {
         watch.to = to;
-        return WorkOutcome::Moved(Box::new(Moved {
+        return WorkOutcome::Resubscribe(Box::new(Resubscribe {
             from: topic,
             id: subscriber.request_id,
             pace: subscriber.pace,
             watch,
-            past,
+            resume,
         }));
     }
     shared

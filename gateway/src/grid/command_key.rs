@@ -57,8 +57,8 @@ impl CommandKey {
 
 #[derive(Debug)]
 pub struct CommandKeys {
-    of_grid: KeySecret,
-    of_process: KeySecret,
+    grid_secret: KeySecret,
+    process_secret: KeySecret,
     counter: AtomicU64,
 }
 
@@ -71,8 +71,8 @@ impl CommandKeys {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed)?;
         Ok(Self {
-            of_grid: KeySecret::derive(ticket_key),
-            of_process: KeySecret::derive(&seed),
+            grid_secret: KeySecret::derive(ticket_key),
+            process_secret: KeySecret::derive(&seed),
             counter: AtomicU64::new(0),
         })
     }
@@ -93,9 +93,9 @@ impl CommandKeys {
         let key = match key {
             None => {
                 let number = self.counter.fetch_add(1, Ordering::Relaxed);
-                self.of_process.bind(user.0, &number.to_le_bytes())
+                self.process_secret.bind(user.0, &number.to_le_bytes())
             }
-            Some(key) if is_bound => self.of_grid.bind(user.0, key.as_bytes()),
+            Some(key) if is_bound => self.grid_secret.bind(user.0, key.as_bytes()),
             Some(key) => IdempotencyKey::derive(user.0, key.as_bytes()),
         };
         Ok(CommandKey {

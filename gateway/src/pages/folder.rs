@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 
 /// In a debug build, this variable lists folders that are read again for each request, so that edits need no compiling.
-const EDITED_VARIABLE: &str = "GRID_WEB_FOLDER";
+const WEB_FOLDER_VARIABLE: &str = "GRID_WEB_FOLDER";
 
 /// The files of the `web` crate.
 #[derive(Clone, PartialEq, Eq)]
@@ -100,16 +100,16 @@ impl WebFiles {
         read_folder(folder, "", &mut files).map(|()| Self(files))
     }
 
-    /// Reads the current contents of the folders that [`EDITED_VARIABLE`] lists.
+    /// Reads the current contents of the folders that [`WEB_FOLDER_VARIABLE`] lists.
     pub fn reread_from_disk() -> Option<Self> {
         if !cfg!(debug_assertions) {
             return None;
         }
-        let folders = std::env::var_os(EDITED_VARIABLE)?;
+        let folders = std::env::var_os(WEB_FOLDER_VARIABLE)?;
         let add = |all: Self, folder: PathBuf| Self::read(&folder).map(|more| all.with(more));
         std::env::split_paths(&folders)
             .try_fold(Self(BTreeMap::new()), add)
-            .inspect_err(|error| tracing::warn!(%error, "{EDITED_VARIABLE} must list folders"))
+            .inspect_err(|error| tracing::warn!(%error, "{WEB_FOLDER_VARIABLE} must list folders"))
             .ok()
     }
 

@@ -118,7 +118,7 @@ fn reply_head(id: Option<&str>) -> [&[u8]; 4] {
 }
 
 /// A success reply whose data is already serialised.
-pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Frame {
+pub(crate) fn reply_from_json(id: Option<&str>, json: &[u8]) -> Frame {
     let head = reply_head(id);
     Frame::pooled(&[head[0], head[1], head[2], head[3], json, b"}"])
 }
@@ -144,7 +144,7 @@ pub(crate) fn topic_error(id: Option<&str>, topic: Option<Topic>, failure: &Fail
 pub(crate) type BatchAnswer<'a> = Result<(Option<&'a str>, Vec<u8>), Bytes>;
 
 /// The reply to a batch. Each entry has the same form as a standalone reply.
-pub(crate) fn answers(id: Option<&str>, answers: &[BatchAnswer<'_>]) -> Frame {
+pub(crate) fn batch_reply(id: Option<&str>, answers: &[BatchAnswer<'_>]) -> Frame {
     let mut parts: Vec<&[u8]> = Vec::with_capacity(7 * (answers.len() + 1));
     parts.extend(reply_head(id));
     parts.push(br#"{"answers":["#);

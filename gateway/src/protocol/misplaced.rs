@@ -62,7 +62,7 @@ pub(crate) enum Place {
 }
 
 impl Place {
-    const fn words(self) -> &'static str {
+    const fn description(self) -> &'static str {
         match self {
             Self::Query => "in the query string",
             Self::Body => "in the JSON body",
@@ -145,7 +145,7 @@ impl<'a> EffectiveRequest<'a> {
         let Some(default) = self.known.0.get(name) else {
             return self.check_common(name, value).map_err(str::to_owned);
         };
-        let (given, place) = (given(), self.place.words());
+        let (given, place) = (given(), self.place.description());
         match given.or(default.as_deref()) {
             Some(effective) if is_same(value, effective) => Ok(()),
             _ if given.is_some() => conflict(place),

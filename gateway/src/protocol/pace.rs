@@ -31,8 +31,8 @@ impl UpdatesPerS {
     pub(super) fn pace(self) -> Result<Pace, String> {
         let wanted = self.0.min(UPDATES_PER_S_MAX);
         let is_within_rate = |interval_ms: &u64| updates_per_s(*interval_ms) <= wanted;
-        let place = UPDATE_INTERVALS_MS.iter().position(is_within_rate);
-        place
+        let index = UPDATE_INTERVALS_MS.iter().position(is_within_rate);
+        index
             .map(Pace::Merged)
             .ok_or_else(|| format!("`updates_per_s` must be at least {UPDATES_PER_S_MIN}"))
     }
@@ -42,7 +42,7 @@ impl Pace {
     /// The number of paces.
     pub const COUNT: usize = 1 + UPDATE_INTERVALS_MS.len();
 
-    /// Every pace, in the order of [`Self::place`].
+    /// Every pace, in index order.
     pub fn all() -> impl Iterator<Item = Self> {
         std::iter::once(Self::Immediate).chain(Self::merged())
     }
@@ -56,7 +56,7 @@ impl Pace {
     pub fn place(self) -> usize {
         match self {
             Self::Immediate => 0,
-            Self::Merged(place) => 1 + place,
+            Self::Merged(index) => 1 + index,
         }
     }
 
@@ -64,7 +64,7 @@ impl Pace {
     pub(crate) fn interval_ms(self) -> Option<u64> {
         match self {
             Self::Immediate => None,
-            Self::Merged(place) => UPDATE_INTERVALS_MS.get(place).copied(),
+            Self::Merged(index) => UPDATE_INTERVALS_MS.get(index).copied(),
         }
     }
 
@@ -101,8 +101,8 @@ mod tests {
 
     #[test]
     fn every_pace_has_its_own_index() {
-        let places: Vec<usize> = Pace::all().map(Pace::place).collect();
-        assert_eq!(places, (0..Pace::COUNT).collect::<Vec<_>>());
+        let indexes: Vec<usize> = Pace::all().map(Pace::place).collect();
+        assert_eq!(indexes, (0..Pace::COUNT).collect::<Vec<_>>());
     }
 
     #[test]

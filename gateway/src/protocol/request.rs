@@ -165,7 +165,7 @@ impl<'a> Envelope<'a> {
             .request(text, table)
             .map_err(|reason| BadMessage { id, reason })?;
         let strays = match &request {
-            Request::Call(called) => fields.strays(text, called.is_flat),
+            Request::Call(call_message) => fields.strays(text, call_message.is_flat),
             _ => Vec::new(),
         };
         Ok(Self {
@@ -204,10 +204,10 @@ impl<'a> Fields<'a> {
         table: &'static CallTable,
     ) -> Result<Request<'a>, String> {
         Ok(match required(self.kind.take(), "type")?.as_str() {
-            "subscribe" if self.is_of_space() => {
+            "subscribe" if self.is_space_topic() => {
                 Request::Watch(Box::new(WatchRequest::read(message)?))
             }
-            "unsubscribe" if self.is_of_space() => Request::Unsubscribe {
+            "unsubscribe" if self.is_space_topic() => Request::Unsubscribe {
                 topic: match self.topic_id {
                     Some(id) => Topic::Declared(units::SPACE_TOPIC, id),
                     None => WatchRequest::read(message)?.topic,
@@ -256,7 +256,7 @@ impl<'a> Fields<'a> {
         })
     }
 
-    fn is_of_space(&self) -> bool {
+    fn is_space_topic(&self) -> bool {
         self.topic.as_ref().map(Text::as_str) == Some(units::SPACE_TOPIC)
     }
 
@@ -344,11 +344,11 @@ impl<'a> Fields<'a> {
     }
 
     fn entity(&self) -> Result<Option<Address>, String> {
-        let is_of_unit = self.topic.as_ref().map(Text::as_str) == Some(units::TOPIC);
+        let is_unit_topic = self.topic.as_ref().map(Text::as_str) == Some(units::TOPIC);
         let parse = |raw: &RawValue| {
             Address::parse(&serde_json::from_str::<String>(raw.get()).unwrap_or_default())
         };
-        self.entity.filter(|_| is_of_unit).map(parse).transpose()
+        self.entity.filter(|_| is_unit_topic).map(parse).transpose()
     }
 
     fn topic(&self, table: &CallTable) -> Result<Topic, String> {
@@ -387,7 +387,7 @@ fn batch<'a>(
     let read = |call: &&'a RawValue| {
         let envelope = Envelope::parse(call.get(), table, true)?;
         match &envelope.request {
-            Request::Call(called) if called.call.may_be_batched() => Ok(envelope),
+            Request::Call(call_message) if call_message.call.may_be_batched() => Ok(envelope),
             _ => Err(BadMessage {
                 id: envelope.id,
                 reason: "this request cannot be in a batch".to_owned(),

@@ -21,15 +21,15 @@ pub fn inlined(describe: SchemaFn) -> Value {
 }
 
 /// Adds a call's path parameters to an object schema, as required fields.
-pub(crate) fn with_path_params(schema: Option<Value>, address: &[String]) -> Option<Value> {
-    if address.is_empty() {
+pub(crate) fn with_path_params(schema: Option<Value>, path_params: &[String]) -> Option<Value> {
+    if path_params.is_empty() {
         return schema;
     }
     let mut schema = schema.unwrap_or_else(|| json!({"type": "object"}));
-    let mut required: Vec<Value> = address.iter().map(|field| json!(field)).collect();
+    let mut required: Vec<Value> = path_params.iter().map(|field| json!(field)).collect();
     required.extend(schema["required"].as_array().into_iter().flatten().cloned());
     schema["required"] = required.into();
-    for field in address {
+    for field in path_params {
         schema["properties"][field] = match field.ends_with("_id") {
             true => json!({"type": "string", "format": "uuid"}),
             false => json!({"type": "string"}),

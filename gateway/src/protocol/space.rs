@@ -42,23 +42,23 @@ struct Sent<'a> {
 
 impl WatchRequest {
     pub(super) fn read(message: &str) -> Result<Self, String> {
-        let sent: Sent<'_> =
+        let fields: Sent<'_> =
             serde_json::from_str(message).map_err(|error| shape::reason(&error))?;
-        check_name(&sent.space)?;
+        check_name(&fields.space)?;
         let filter = Filter::parse(
             None,
-            sent.prefix.as_deref(),
-            sent.conditions.map(RawValue::get),
+            fields.prefix.as_deref(),
+            fields.conditions.map(RawValue::get),
         )?;
-        let named =
-            serde_json::to_vec(&(&sent.space, &filter)).map_err(|error| error.to_string())?;
-        let selection = Uuid::new_v5(&Uuid::NAMESPACE_OID, &named);
+        let hash_input =
+            serde_json::to_vec(&(&fields.space, &filter)).map_err(|error| error.to_string())?;
+        let selection = Uuid::new_v5(&Uuid::NAMESPACE_OID, &hash_input);
         Ok(Self {
-            topic: Topic::Declared(SPACE_TOPIC, sent.topic_id.unwrap_or(selection)),
-            space: sent.space,
+            topic: Topic::Declared(SPACE_TOPIC, fields.topic_id.unwrap_or(selection)),
+            space: fields.space,
             filter,
             selection,
-            from: sent.from,
+            from: fields.from,
         })
     }
 }

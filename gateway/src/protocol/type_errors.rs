@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::shape::shortened;
 
 /// The starts of the messages that a description of the expected form replaces.
-const ABOUT_FORM: [&str; 8] = [
+const TYPE_ERROR_PREFIXES: [&str; 8] = [
     "invalid type",
     "invalid length",
     "invalid digit",
@@ -64,7 +64,7 @@ pub(crate) fn in_query(message: &str, schema: &Value) -> String {
 /// Whether a message is one of `serde_json`'s about the form of a value.
 pub(crate) fn is_serde_message(message: &str) -> bool {
     let mut starts =
-        ABOUT_FORM
+        TYPE_ERROR_PREFIXES
             .iter()
             .chain(&["invalid value", "missing field", "unknown variant"]);
     starts.any(|start| message.starts_with(start)) && message.contains(" at line ")
@@ -118,7 +118,7 @@ fn explain(reason: &str, mut path: Vec<Step>, schema: &Value) -> String {
     let missing = reason.strip_prefix("missing field `");
     path.extend(missing.map(|name| Step::Field(name.trim_end_matches('`').to_owned())));
     let (mut name, mut schema) = (String::new(), schema);
-    let mut is_misshapen = ABOUT_FORM.iter().any(|start| reason.starts_with(start));
+    let mut has_wrong_type = TYPE_ERROR_PREFIXES.iter().any(|start| reason.starts_with(start));
     for step in &path {
         let inner = alternatives(schema)
             .into_iter()
@@ -131,7 +131,7 @@ fn explain(reason: &str, mut path: Vec<Step>, schema: &Value) -> String {
         match step {
             // Serde also reads a struct from a list, and then finds fault with an item.
             Step::Index(_) if inner.is_none() && form(schema).is_some() => {
-                is_misshapen = true;
+                has_wrong_type = true;
                 break;
             }
             Step::Index(index) => name = format!("{name}[{index}]"),
@@ -151,7 +151,7 @@ fn explain(reason: &str, mut path: Vec<Step>, schema: &Value) -> String {
     shortened(&match form {
         Some(form) if missing.is_some() => format!("{subject} is missing: send {form}"),
         None if missing.is_some() => format!("{subject} is missing"),
-        Some(form) if is_misshapen => format!("{subject} must be {form}"),
+        Some(form) if has_wrong_type => format!("{subject} must be {form}"),
         Some(form) if is_out_of_range => format!("{subject} is out of range: send {form}"),
         Some(form) if !reason.starts_with("unknown ") && !reason.starts_with("duplicate ") => {
             format!("{subject} must be {form}: {reason}")

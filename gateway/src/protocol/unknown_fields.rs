@@ -20,7 +20,7 @@ use super::schema::{self, SchemaFn};
 use super::{shape, type_errors};
 
 /// The maximum number of ignored fields that a response lists. A request may have any number.
-const NAMED_MAX: usize = 32;
+const IGNORED_FIELDS_MAX: usize = 32;
 /// The maximum length of a name that is checked for typos. Longer names are truncated in the response.
 const NAME_BYTES_MAX: usize = 64;
 /// Words that are too generic to make two names similar.
@@ -132,11 +132,11 @@ fn collect_unknown(
         let path = format!("{path}{dot}{shown}");
         if let Some(schema) = known.get(name) {
             collect_unknown((value, schema), &path, purpose, ignored)?;
-        } else if ignored.len() < NAMED_MAX && !ignored.contains(&path) {
-            let lacking = known.keys().filter(|field| {
+        } else if ignored.len() < IGNORED_FIELDS_MAX && !ignored.contains(&path) {
+            let missing = known.keys().filter(|field| {
                 !given.contains_key(*field) && !NEWER_FIELDS.contains(&field.as_str())
             });
-            if let Some(rejection_reason) = rejection_reason(name, lacking, purpose) {
+            if let Some(rejection_reason) = rejection_reason(name, missing, purpose) {
                 return Err(format!("`{path}` {rejection_reason}"));
             }
             ignored.insert(path);
@@ -148,10 +148,10 @@ fn collect_unknown(
 /// The reason to reject an unknown field instead of ignoring it, if any.
 fn rejection_reason<'a>(
     name: &str,
-    mut lacking: impl Iterator<Item = &'a String>,
+    mut missing: impl Iterator<Item = &'a String>,
     purpose: Purpose,
 ) -> Option<String> {
-    if let Some(meant) = lacking.find(|field| resembles(name, field)) {
+    if let Some(meant) = missing.find(|field| resembles(name, field)) {
         return Some(format!("is no field of this request; `{meant}` is"));
     }
     match purpose {

@@ -16,7 +16,7 @@ use crate::protocol::topic::{OWN, Topic};
 /// A batch of the feed with the sequence numbers of its events. A complete batch has none, and counts from 0.
 pub type NumberedBatch = (Arc<dyn Batch>, Vec<u32>);
 
-/// Routes and serialises the change events that the gateway cannot name. It handles those of deployed units itself.
+/// Routes and serialises the application's change events. The gateway handles those of deployed units itself.
 pub trait EventCodec: Debug + Sync {
     fn kind(&self) -> &'static dyn UnitKind;
 

@@ -24,7 +24,7 @@ use crate::tasks::Tasks;
 
 /// The length of a run: a task yields after this many deliveries, each of which is at most one write. A larger audience is spread
 /// over the cores.
-const DELIVERIES_PER_TURN_MAX: usize = 64;
+const DELIVERIES_PER_RUN_MAX: usize = 64;
 
 impl Hub {
     /// Delivers messages sequentially.
@@ -32,8 +32,8 @@ impl Hub {
         for dispatch in dispatches {
             let deliveries = dispatch.audience.len() as u64;
             let merged = match dispatch.audience.len() {
-                ..=DELIVERIES_PER_TURN_MAX => dispatch.push(0),
-                _ => spread(dispatch, &self.tasks).await,
+                ..=DELIVERIES_PER_RUN_MAX => dispatch.push(0),
+                _ => deliver_in_parallel(dispatch, &self.tasks).await,
             };
             self.metrics.deliveries.increment(deliveries);
             self.metrics.merged.increment(merged);
@@ -42,27 +42,27 @@ impl Hub {
 }
 
 /// Delivers one message, with a helper task for each other core. Returns the number of subscribers for which it was merged.
-async fn spread(dispatch: Dispatch, tasks: &Tasks) -> u64 {
-    let round = Arc::new(Round::new(dispatch));
+async fn deliver_in_parallel(dispatch: Dispatch, tasks: &Tasks) -> u64 {
+    let fan_out = Arc::new(FanOut::new(dispatch));
     let workers = Handle::current().metrics().num_workers();
-    for _ in 1..workers.min(round.dispatch.runs()) {
-        let round = Arc::clone(&round);
-        tasks.spawn(async move { round.work().await });
+    for _ in 1..workers.min(fan_out.dispatch.runs()) {
+        let fan_out = Arc::clone(&fan_out);
+        tasks.spawn(async move { fan_out.work().await });
     }
-    round.work().await;
-    round.all_done().await;
-    round.merged.load(Ordering::Relaxed)
+    fan_out.work().await;
+    fan_out.all_done().await;
+    fan_out.merged.load(Ordering::Relaxed)
 }
 
 impl Dispatch {
     /// The number of runs that the audience is split into.
     fn runs(&self) -> usize {
-        self.audience.len().div_ceil(DELIVERIES_PER_TURN_MAX)
+        self.audience.len().div_ceil(DELIVERIES_PER_RUN_MAX)
     }
 
     /// Delivers to one run of the audience. Returns the number of subscribers for which the message was merged.
     fn push(&self, run: usize) -> u64 {
-        let outlets = self.audience.chunks(DELIVERIES_PER_TURN_MAX).nth(run);
+        let outlets = self.audience.chunks(DELIVERIES_PER_RUN_MAX).nth(run);
         let outlets = outlets.into_iter().flatten();
         outlets
             .map(|outlet| u64::from(outlet.push(&self.delivery)))
@@ -71,7 +71,7 @@ impl Dispatch {
 }
 
 /// The parallel delivery of one message to a large audience.
-struct Round {
+struct FanOut {
     dispatch: Dispatch,
     /// The first unclaimed run.
     next: AtomicUsize,
@@ -81,7 +81,7 @@ struct Round {
     last_done: Notify,
 }
 
-impl Round {
+impl FanOut {
     fn new(dispatch: Dispatch) -> Self {
         Self {
             next: AtomicUsize::new(0),
@@ -161,25 +161,25 @@ mod tests {
     }
 
     fn audience() -> Arc<[Arc<Outlet>]> {
-        let outlets = (0..DELIVERIES_PER_TURN_MAX * 5 + 1).map(|_| outlet());
+        let outlets = (0..DELIVERIES_PER_RUN_MAX * 5 + 1).map(|_| outlet());
         outlets.collect()
     }
 
     #[tokio::test]
     async fn the_next_message_waits_for_a_helper_that_is_busy() {
-        let round = Round::new(dispatch(1, &audience()));
-        let of_a_helper = round.take().expect("six runs");
-        round.work().await;
-        assert_eq!(round.all_done().now_or_never(), None);
-        round.deliver(of_a_helper);
-        assert_eq!(round.all_done().now_or_never(), Some(()));
+        let fan_out = FanOut::new(dispatch(1, &audience()));
+        let helpers_run = fan_out.take().expect("six runs");
+        fan_out.work().await;
+        assert_eq!(fan_out.all_done().now_or_never(), None);
+        fan_out.deliver(helpers_run);
+        assert_eq!(fan_out.all_done().now_or_never(), Some(()));
     }
 
     async fn all_get_all_in_order() {
         let audience = audience();
         let tasks = Tasks::default();
         for index in 1..=MESSAGES {
-            let merged = spread(dispatch(index, &audience), &tasks).await;
+            let merged = deliver_in_parallel(dispatch(index, &audience), &tasks).await;
             assert_eq!(merged, 0);
             // Every outlet has this message before the next delivery starts.
             assert!(

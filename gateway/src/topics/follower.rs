@@ -43,7 +43,7 @@ impl Hub {
                     hub.partition(partition).keys.until_needed().await;
                     tokio::select! {
                         () = hub.follow(partition) => {}
-                        () = hub.readmit_watchers(partition) => {}
+                        () = hub.reauthorise_watchers(partition) => {}
                     }
                     hub.set_stale(partition, false);
                 }
@@ -73,7 +73,7 @@ impl Hub {
                     continue;
                 }
                 _ = eviction.tick() => {
-                    self.registry(partition).forget_idle();
+                    self.registry(partition).evict_idle();
                     continue;
                 }
                 next = feed.next_erased(space) => next,
@@ -173,7 +173,7 @@ fn is_recent(since: Instant) -> bool {
 struct Throttle([PaceTimer; Pace::COUNT]);
 
 struct PaceTimer {
-    pause: Duration,
+    interval: Duration,
     next: Option<Instant>,
     not_before: Instant,
 }
@@ -184,7 +184,7 @@ impl Throttle {
         Self(std::array::from_fn(|_| {
             let interval_ms = paces.next().and_then(Pace::interval_ms);
             PaceTimer {
-                pause: Duration::from_millis(interval_ms.unwrap_or(state_interval_ms)),
+                interval: Duration::from_millis(interval_ms.unwrap_or(state_interval_ms)),
                 next: None,
                 not_before: Instant::now(),
             }
@@ -207,7 +207,7 @@ impl Throttle {
         tokio::time::sleep_until(at).await;
         let timer = &mut self.0[pace.place()];
         timer.next = None;
-        timer.not_before = Instant::now() + timer.pause;
+        timer.not_before = Instant::now() + timer.interval;
         pace
     }
 }

@@ -1,4 +1,4 @@
-//! Which partitions' feeds are stale, because no replica that hears a leader serves them.
+//! Which partitions' feeds are stale, because no replica in contact with a leader serves them.
 //!
 //! A stale partition admits no subscriber, so its cached state is never given out as current. Its cache and its subscribers stay,
 //! because the feed later continues from the same cursor.

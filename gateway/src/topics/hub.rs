@@ -26,7 +26,7 @@ use crate::protocol::topic::Topic;
 use crate::tasks::Tasks;
 
 /// How often a feed that is behind a read is asked for its position.
-const REACH_POLL: Duration = Duration::from_millis(10);
+const POSITION_POLL: Duration = Duration::from_millis(10);
 
 /// This gateway's subscribers, and the dependencies for notifying them.
 #[derive(Debug)]
@@ -55,7 +55,7 @@ pub struct Partition {
     /// Serialises queries to the grid on behalf of subscribers.
     query_lock: AsyncMutex<()>,
     /// Serialises replays that read the log.
-    pub(super) reading_log: AsyncMutex<()>,
+    pub(super) log_replay_lock: AsyncMutex<()>,
     pub(super) is_stale: watch::Sender<bool>,
     /// The number of subscribers when the feed last became stale.
     pub(super) stale_subscribers: AtomicU64,
@@ -74,7 +74,7 @@ impl Hub {
                 keys: registry.keys(),
                 registry: Mutex::new(registry),
                 query_lock: AsyncMutex::new(()),
-                reading_log: AsyncMutex::new(()),
+                log_replay_lock: AsyncMutex::new(()),
                 is_stale: watch::Sender::default(),
                 stale_subscribers: AtomicU64::new(0),
             }
@@ -150,7 +150,7 @@ impl Hub {
                     .confirmed()
                     .await;
                 if is_behind() {
-                    tokio::time::sleep(REACH_POLL).await;
+                    tokio::time::sleep(POSITION_POLL).await;
                 }
             }
         };

@@ -4,7 +4,7 @@
 //! ```text
 //!   feed of a partition ──► follower ──► Registry ──┬─ every event ──────────┬─► Dispatches ─► Outlets
 //!                              │                    │                        └─► Ring (for resuming clients)
-//!                              └── once per pause ──┴─ merged updates ─────────► Dispatches ─► Outlets
+//!                              └── once per period ─┴─ merged updates ─────────► Dispatches ─► Outlets
 //!                                                      (the latest, for all subscribers of one pace)
 //! ```
 //!

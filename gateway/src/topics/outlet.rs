@@ -11,7 +11,7 @@
 //! and gets one catch-up update when the client reads again. Only a topic's latest merged update is queued.
 //!
 //! Invariant: the bytes of two messages never interleave. The hub writes only while the connection's task does not have write
-//! ownership ([`State::task_writes`]), and a partial write is completed before any other write ([`State::rest`]). One lock covers
+//! ownership ([`State::task_owns_writer`]), and a partial write is completed before any other write ([`State::unwritten`]). One lock covers
 //! both fields and the write itself.
 
 use std::collections::VecDeque;
@@ -54,9 +54,9 @@ struct State {
     subscriptions: Subscriptions,
     queue: VecDeque<Arc<Delivery>>,
     /// The unwritten remainder of a message that the hub began to write.
-    rest: Bytes,
+    unwritten: Bytes,
     /// Whether the connection's task has write ownership: it has data to write, or is writing.
-    task_writes: bool,
+    task_owns_writer: bool,
     ended: Option<EndReason>,
     /// The connection's user, with the rights of their current token.
     viewer: Actor,
@@ -96,8 +96,8 @@ impl Outlet {
             state: Mutex::new(State {
                 subscriptions: Subscriptions::new(subscriptions_max, queue_max),
                 queue: VecDeque::new(),
-                rest: Bytes::new(),
-                task_writes: true,
+                unwritten: Bytes::new(),
+                task_owns_writer: true,
                 ended: None,
                 viewer: Actor::NOBODY,
             }),
@@ -117,7 +117,7 @@ impl Outlet {
         if state.ended.is_some() {
             return false;
         }
-        let is_free = !state.task_writes && state.queue.is_empty() && state.rest.is_empty();
+        let is_free = !state.task_owns_writer && state.queue.is_empty() && state.unwritten.is_empty();
         let keeps_up = is_free || state.may_queue_state(delivery, self.queue_max);
         let verdict = state.subscriptions.action_for(delivery, keeps_up);
         match verdict {
@@ -129,11 +129,11 @@ impl Outlet {
                     let wire = delivery.frame.wire();
                     match stream.try_write(wire) {
                         Ok(bytes) if bytes == wire.len() => return false,
-                        Ok(bytes) => state.rest = wire.slice(bytes..),
+                        Ok(bytes) => state.unwritten = wire.slice(bytes..),
                         // Nothing was written. The task waits until the socket is writable, or gets the error itself.
-                        Err(_) => state.rest = wire.clone(),
+                        Err(_) => state.unwritten = wire.clone(),
                     }
-                    state.task_writes = true;
+                    state.task_owns_writer = true;
                 }
                 _ if state.replaces_queued(delivery) => return true,
                 _ if state.queue.len() >= self.queue_max => {
@@ -162,8 +162,8 @@ impl Outlet {
 
     /// Ends the connection and drops its queue.
     fn disconnect(&self, state: &mut State, reason: EndReason) {
-        let left_out = std::mem::take(&mut state.queue);
-        self.waiting.decrement(left_out.len() as f64);
+        let dropped = std::mem::take(&mut state.queue);
+        self.waiting.decrement(dropped.len() as f64);
         state.ended = Some(reason);
     }
 
@@ -207,7 +207,7 @@ impl Outlet {
         let mut state = self.state.lock();
         let delivery = state.queue.pop_front()?;
         self.waiting.decrement(1.0);
-        state.task_writes = true;
+        state.task_owns_writer = true;
         if state.queue.is_empty() && state.queue.capacity() > IDLE_CAPACITY_MAX {
             state.queue = VecDeque::new();
         }
@@ -219,10 +219,10 @@ impl Outlet {
     pub fn release_writer(&self) -> bool {
         let mut state = self.state.lock();
         let is_free = state.queue.is_empty()
-            && state.rest.is_empty()
+            && state.unwritten.is_empty()
             && state.subscriptions.behind().is_none()
             && state.ended.is_none();
-        state.task_writes = !is_free;
+        state.task_owns_writer = !is_free;
         is_free
     }
 
@@ -235,7 +235,7 @@ impl Outlet {
     pub fn opened(&self, topic: Topic, live_after: Cursor) -> Option<Vec<Arc<Delivery>>> {
         let mut state = self.state.lock();
         let due = state.subscriptions.opened(topic, live_after)?;
-        state.task_writes = true;
+        state.task_owns_writer = true;
         Some(due)
     }
 
@@ -293,7 +293,7 @@ impl Outlet {
     pub fn catch_up(&self, topic: Topic, cursor: Cursor) -> Option<u64> {
         let mut state = self.state.lock();
         let since = state.subscriptions.catch_up(topic, cursor)?;
-        state.task_writes = true;
+        state.task_owns_writer = true;
         Some(since)
     }
 
@@ -313,13 +313,13 @@ impl Outlet {
         loop {
             {
                 let mut state = self.state.lock();
-                if state.rest.is_empty() {
+                if state.unwritten.is_empty() {
                     return Poll::Ready(Ok(()));
                 }
-                match stream.try_write(&state.rest) {
+                match stream.try_write(&state.unwritten) {
                     Ok(0) => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
                     Ok(bytes) => {
-                        state.rest.advance(bytes);
+                        state.unwritten.advance(bytes);
                         continue;
                     }
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
@@ -333,7 +333,7 @@ impl Outlet {
     /// Writes the task's bytes, after completing the hub's partial write.
     pub(crate) fn poll_write(&self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let stream = self.stream()?;
-        self.state.lock().task_writes = true;
+        self.state.lock().task_owns_writer = true;
         ready!(self.poll_partial_write(cx))?;
         loop {
             match stream.try_write(bytes) {
@@ -350,7 +350,7 @@ impl State {
     /// built for it alone, from the topic's whole state.
     fn may_queue_state(&self, delivery: &Delivery, queue_max: usize) -> bool {
         delivery.if_slow == IfSlow::CatchUp
-            && !self.task_writes
+            && !self.task_owns_writer
             && self.queue.len() < queue_max / 2
             && self
                 .queue

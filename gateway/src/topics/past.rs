@@ -49,7 +49,7 @@ pub enum SubscriptionStart {
     /// With the events after the client's cursor.
     Since(ClientCursor),
     /// With a snapshot, because the cursor belongs to another epoch.
-    Lost,
+    OtherEpoch,
 }
 
 /// The parsed cursor of a resuming client.
@@ -65,9 +65,9 @@ impl ResumeRequest {
         let Some(from) = &self.from else {
             return Ok(SubscriptionStart::NotRequested);
         };
-        let is_of_another = |epoch: &String| *epoch != grid.epoch;
-        if self.epoch.as_ref().is_some_and(is_of_another) {
-            return Ok(SubscriptionStart::Lost);
+        let is_other_epoch = |epoch: &String| *epoch != grid.epoch;
+        if self.epoch.as_ref().is_some_and(is_other_epoch) {
+            return Ok(SubscriptionStart::OtherEpoch);
         }
         let partition = grid.layout.partition_of(topic.id());
         let cursor = from.parse::<Cursor>().ok();
@@ -83,10 +83,10 @@ impl ResumeRequest {
 /// Why the events after a cursor cannot be replayed.
 #[derive(Debug)]
 pub enum NoReplay {
-    /// They are gone or too many, or the cursor belongs to another history. The client gets a snapshot instead.
-    Lost,
-    /// They are no longer in memory, but may be in the log.
-    Forgotten,
+    /// The events are gone, too many or too slow to read, or the cursor belongs to another history. The client gets a snapshot instead.
+    NeedsSnapshot,
+    /// The events are no longer in memory, but may be in the log.
+    NotInMemory,
     /// A temporary failure. The client gets this error, with a retry delay.
     Later(Failure),
 }
@@ -99,7 +99,7 @@ impl Hub {
     pub async fn find_missed<F>(
         &self,
         (topic, address): (Topic, IpAddr),
-        (seen, registered): (ClientCursor, Cursor),
+        (last_seen, registered): (ClientCursor, Cursor),
         cached: impl Fn() -> Option<Missed>,
         read: impl Fn(Reach) -> F,
     ) -> Result<Missed, NoReplay>
@@ -110,8 +110,8 @@ impl Hub {
             return Ok(cached);
         }
         // Handled before taking a lock, so that a cursor from the future blocks no other client.
-        if seen.upto.index > registered.index {
-            let live_after = self.catch_up_with(seen).await?;
+        if last_seen.upto.index > registered.index {
+            let live_after = self.verify_cursor_ahead(last_seen).await?;
             self.metrics.resumed(ResumedFrom::Grid);
             return Ok((Vec::new(), live_after));
         }
@@ -121,14 +121,14 @@ impl Hub {
                 return Ok(cached);
             }
             match read(Reach::Memory).await {
-                Err(NoReplay::Forgotten) => {}
-                delivered => return delivered,
+                Err(NoReplay::NotInMemory) => {}
+                result => return result,
             }
         }
         let reading = async {
             let _guard = self
                 .partition(registered.partition)
-                .reading_log
+                .log_replay_lock
                 .lock()
                 .await;
             // The previous lock holder may have cached the range.
@@ -140,11 +140,11 @@ impl Hub {
         };
         let timeout = Duration::from_millis(REPLAY_TIMEOUT_MS);
         let read = tokio::time::timeout(timeout, reading).await;
-        read.unwrap_or(Err(NoReplay::Lost))
+        read.unwrap_or(Err(NoReplay::NeedsSnapshot))
     }
 
     /// The retryable error for a client that is ahead of this gateway. A snapshot would move its state backwards.
-    fn behind(&self) -> Failure {
+    fn behind_client_error(&self) -> Failure {
         let text =
             "this gateway is behind your cursor: subscribe again later, or at another gateway";
         let retry_after_ms = self.edge.rng.retry_after_ms();
@@ -152,8 +152,8 @@ impl Hub {
     }
 
     /// Verifies a cursor that is ahead of this gateway: waits for the nearest replica to reach it, or else queries the leader.
-    async fn catch_up_with(&self, seen: ClientCursor) -> Result<Cursor, NoReplay> {
-        let from = seen.upto;
+    async fn verify_cursor_ahead(&self, last_seen: ClientCursor) -> Result<Cursor, NoReplay> {
+        let from = last_seen.upto;
         let query = |read| {
             let deadline = Instant::now() + Duration::from_millis(CATCH_UP_TIMEOUT_MS);
             self.source.position(self, from.partition, read, deadline)
@@ -163,9 +163,9 @@ impl Hub {
         }
         match query(Read::Linearizable).await {
             Ok(position) if position >= from => Ok(from),
-            Ok(_) if !seen.has_current_epoch => Err(NoReplay::Lost),
+            Ok(_) if !last_seen.has_current_epoch => Err(NoReplay::NeedsSnapshot),
             // The leader may apply an entry later than the replica from which the client received it.
-            Ok(_) | Err(_) => Err(NoReplay::Later(self.behind())),
+            Ok(_) | Err(_) => Err(NoReplay::Later(self.behind_client_error())),
         }
     }
 }
@@ -182,7 +182,7 @@ pub async fn replay(
         return Ok(from);
     }
     if registered.index - from.index > REPLAY_ENTRIES_MAX {
-        return Err(NoReplay::Lost);
+        return Err(NoReplay::NeedsSnapshot);
     }
     // The cursor's own entry is read again: it had changes, so the feed has something to return.
     let start = match (from.seq, from.index.checked_sub(1)) {
@@ -197,10 +197,10 @@ pub async fn replay(
             let slice = match feed.next_erased(kind.space()).await {
                 Ok(slice) => slice,
                 Err(FeedError::CursorTooOld) if reach == Reach::Memory => {
-                    return Err(NoReplay::Forgotten);
+                    return Err(NoReplay::NotInMemory);
                 }
                 Err(FeedError::CursorTooOld | FeedError::CursorAhead | FeedError::Stopped) => {
-                    return Err(NoReplay::Lost);
+                    return Err(NoReplay::NeedsSnapshot);
                 }
             };
             covered = slice.upto_index;
@@ -213,7 +213,7 @@ pub async fn replay(
                     };
                     let is_in_range = cursor > from && cursor <= registered;
                     if is_in_range && !visit(cursor, &**batch, change) {
-                        return Err(NoReplay::Lost);
+                        return Err(NoReplay::NeedsSnapshot);
                     }
                 }
             }
@@ -222,5 +222,5 @@ pub async fn replay(
     };
     tokio::time::timeout(Duration::from_millis(REPLAY_TIMEOUT_MS), read)
         .await
-        .unwrap_or(Err(NoReplay::Lost))
+        .unwrap_or(Err(NoReplay::NeedsSnapshot))
 }

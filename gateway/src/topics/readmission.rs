@@ -17,7 +17,7 @@ use crate::units::query;
 
 /// The least time between two checks of one subscriber.
 const SCAN_PERIOD: Duration = Duration::from_millis(500);
-/// The checks use at most one part in this many of a unit's share for queries.
+/// The checks use at most one part in this many of a unit's fuel budget for queries (its *share*).
 const SHARE_DIVISOR: u64 = 5;
 /// The least time between two checks in a partition.
 const CHECK_PAUSE: Duration = Duration::from_millis(2);
@@ -42,7 +42,7 @@ fn pause_after(fuel: u64, limits: &Limits) -> Duration {
 
 impl Hub {
     /// Never returns.
-    pub(super) async fn readmit_watchers(&self, partition: PartitionId) {
+    pub(super) async fn reauthorise_watchers(&self, partition: PartitionId) {
         let mut units: BTreeMap<String, UnitRounds> = BTreeMap::new();
         loop {
             self.start_rounds(partition, &mut units);
@@ -102,7 +102,7 @@ impl Hub {
         }
     }
 
-    /// Returns the fuel.
+    /// Runs the round's next check, and returns the WebAssembly fuel that it used.
     async fn check_next(&self, topic: Topic, round: &mut Round) -> u64 {
         let Some(check) = round.checks.pop() else {
             return 0;

@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 use super::codec::{EventCodec, EventContext, NumberedBatch};
 use super::outlet::Outlet;
-use super::ring::{Ring, RingEvent, as_delivered};
+use super::ring::{Ring, RingEvent, replay_messages};
 use super::state::StateTopic;
 use super::stream::{Snapshot, Stream};
 use super::subscribers::{Audience, SubscriberKey, Subscribers};
@@ -201,24 +201,24 @@ impl Registry {
         match subscribers.idle_since() {
             // A user's own topic is not retained: its snapshot covers all missed events.
             Some(_) if topic.is_own() => self.remove(topic),
-            Some(_) => self.forget_idle(),
+            Some(_) => self.evict_idle(),
             None => {}
         }
     }
 
     /// Evicts topics that have been idle too long, and the longest idle ones beyond [`IDLE_TOPICS_MAX`].
-    pub(super) fn forget_idle(&mut self) {
+    pub(super) fn evict_idle(&mut self) {
         let streams = self
             .streams
             .iter()
-            .map(|(of, stream)| (*of, &stream.subscribers));
+            .map(|(topic, stream)| (*topic, &stream.subscribers));
         let states = self
             .states
             .iter_mut()
-            .map(|(of, state)| (*of, &*state.subscribers()));
+            .map(|(topic, state)| (*topic, &*state.subscribers()));
         let idle = streams
             .chain(states)
-            .filter_map(|(of, subscribers)| Some((subscribers.idle_since()?, of)));
+            .filter_map(|(topic, subscribers)| Some((subscribers.idle_since()?, topic)));
         let mut idle: Vec<(Instant, Topic)> = idle.collect();
         idle.sort_unstable();
         let too_many = idle.len().saturating_sub(IDLE_TOPICS_MAX);
@@ -243,7 +243,7 @@ impl Registry {
             return None;
         }
         let ring = &self.streams.get(&topic)?.ring;
-        Some((as_delivered(ring.since(from)?, (user, pace)), position))
+        Some((replay_messages(ring.since(from)?, (user, pace)), position))
     }
 
     /// Caches a replay from the grid, which must have every event of the topic after `from` and up to `upto`.
@@ -254,9 +254,9 @@ impl Registry {
     }
 
     /// Caches a topic's snapshot for the next subscriber.
-    pub fn keep(&mut self, topic: Topic, snapshot: Snapshot, position: Cursor) {
+    pub fn cache_snapshot(&mut self, topic: Topic, snapshot: Snapshot, position: Cursor) {
         if let Some(stream) = self.streams.get_mut(&topic) {
-            stream.keep(snapshot, position);
+            stream.cache_snapshot(snapshot, position);
         }
     }
 
@@ -300,18 +300,18 @@ impl Registry {
     }
 
     /// Dispatches a batch. Mergeable changes are published later (see [`Self::pending`]).
-    pub fn dispatch(&mut self, (batch, numbers): &NumberedBatch) {
+    pub fn dispatch(&mut self, (batch, seqs): &NumberedBatch) {
         if !self.streams.is_empty() || !self.states.is_empty() {
-            for (place, change) in (0..).zip(self.codec.kind().changes(&**batch)) {
+            for (offset, change) in (0..).zip(self.codec.kind().changes(&**batch)) {
                 let cursor = Cursor {
                     partition: self.partition,
                     index: batch.index(),
-                    seq: numbers.get(place as usize).copied().unwrap_or(place),
+                    seq: seqs.get(offset as usize).copied().unwrap_or(offset),
                 };
                 if let Some(change) = change.of_units() {
                     self.note_unit_change(change, cursor);
                 }
-                self.dispatch_each(change, cursor, batch.at().as_millis());
+                self.dispatch_change(change, cursor, batch.at().as_millis());
             }
         }
         self.advance(batch.index());
@@ -389,25 +389,25 @@ impl Registry {
         std::mem::take(&mut self.dispatches)
     }
 
-    fn dispatch_each(&mut self, change: &dyn AnyChange, cursor: Cursor, at_ms: u64) {
-        let Some(of) = self.codec.route(change) else {
+    fn dispatch_change(&mut self, change: &dyn AnyChange, cursor: Cursor, at_ms: u64) {
+        let Some(topic) = self.codec.route(change) else {
             return;
         };
-        if let Some(state) = self.states.get_mut(&of) {
-            self.dispatches.extend(state.apply(of, change, cursor));
+        if let Some(state) = self.states.get_mut(&topic) {
+            self.dispatches.extend(state.apply(topic, change, cursor));
             let subscribers = state.subscribers();
             for pace in Pace::all().filter(|pace| subscribers.has(*pace)) {
-                self.pending[pace.place()].insert(of);
+                self.pending[pace.place()].insert(topic);
             }
             return;
         }
-        let Some(topic) = self.streams.get_mut(&of) else {
+        let Some(stream) = self.streams.get_mut(&topic) else {
             return;
         };
-        topic.change(change, cursor);
+        stream.record_change(change, cursor);
         let at = EventContext {
-            topic: of,
-            currency: topic.currency,
+            topic,
+            currency: stream.currency,
             cursor,
             at_ms,
         };
@@ -415,36 +415,36 @@ impl Registry {
             return;
         };
         let merges = event.update.is_some();
-        let waiting = topic.merged_before(of, &event, &mut self.pending);
+        let waiting = stream.flush_merged_before(topic, &event, &mut self.pending);
         self.dispatches.extend(waiting);
         if self.codec.ends_replay(change) {
-            topic.ring = Ring::new(cursor);
-        } else if !of.is_own() {
-            topic.push(event.clone());
+            stream.ring = Ring::new(cursor);
+        } else if !topic.is_own() {
+            stream.push(event.clone());
         }
-        if topic.subscribers.idle_since().is_some() {
+        if stream.subscribers.idle_since().is_some() {
             return;
         }
         // The user's private version goes first. The public one has the same cursor, so that user's subscriptions then skip it.
         if let Some((owner, Some(own))) = &event.own {
             self.dispatches.push(Dispatch {
                 delivery: Arc::clone(own),
-                audience: topic.subscribers.of(*owner, Pace::all()),
+                audience: stream.subscribers.of(*owner, Pace::all()),
             });
         }
         for pace in Pace::all() {
-            if !topic.subscribers.has(pace) {
+            if !stream.subscribers.has(pace) {
                 continue;
             }
             if merges && pace != Pace::Immediate {
-                self.pending[pace.place()].insert(of);
+                self.pending[pace.place()].insert(topic);
                 continue;
             }
             self.dispatches.push(Dispatch {
                 delivery: Arc::clone(&event.shared),
                 audience: match event.own {
-                    Some((user, None)) => topic.subscribers.except(user, pace),
-                    _ => topic.subscribers.at(pace),
+                    Some((user, None)) => stream.subscribers.except(user, pace),
+                    _ => stream.subscribers.at(pace),
                 },
             });
         }

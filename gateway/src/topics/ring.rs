@@ -48,7 +48,7 @@ impl RingEvent {
     }
 
     /// Whether the event concerns this user.
-    pub(super) fn is_of(&self, user: UserId) -> bool {
+    pub(super) fn concerns(&self, user: UserId) -> bool {
         self.own.as_ref().is_some_and(|(owner, _)| *owner == user)
     }
 
@@ -93,14 +93,14 @@ impl Ring {
     }
 
     /// Whether the ring has every event after `from`.
-    pub(super) fn reaches(&self, from: Cursor) -> bool {
+    pub(super) fn covers(&self, from: Cursor) -> bool {
         from >= self.from
     }
 
     /// The events after a cursor; `None` when some of them are missing.
     pub(super) fn since(&self, from: Cursor) -> Option<impl Iterator<Item = &RingEvent>> {
         let first = self.events.partition_point(|event| event.cursor() <= from);
-        self.reaches(from).then(|| self.events.range(first..))
+        self.covers(from).then(|| self.events.range(first..))
     }
 
     /// Prepends `older`, which must have every event after `from` and up to `upto`. The oldest are skipped if they do not fit.
@@ -124,7 +124,7 @@ impl Ring {
 }
 
 /// The messages for past events, as this user gets them at this pace.
-pub(super) fn as_delivered<'a>(
+pub(super) fn replay_messages<'a>(
     past: impl Iterator<Item = &'a RingEvent>,
     (user, pace): (UserId, Pace),
 ) -> Vec<Bytes> {
@@ -144,7 +144,7 @@ fn merged<'a>(past: impl Iterator<Item = &'a RingEvent>, user: UserId) -> Vec<By
     };
     for event in past {
         match &event.update {
-            Some(update) if !event.is_of(user) => {
+            Some(update) if !event.concerns(user) => {
                 latest = Some((update.merge(latest.map(|(earlier, _)| earlier)), event));
             }
             _ => {

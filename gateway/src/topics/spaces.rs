@@ -31,8 +31,9 @@ pub(crate) struct Matched<'a> {
 /// Why a listener can no longer rely on the changes that it has received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Interruption {
+    /// The feed has restarted, and may have skipped changes.
     Gap,
-    /// The roles or the indexes may differ.
+    /// The space's roles or indexes may differ.
     Altered,
     Dropped,
 }
@@ -136,17 +137,17 @@ impl SpaceListeners {
         &self,
         kind: &'static dyn UnitKind,
         partition: PartitionId,
-        (batch, numbers): &NumberedBatch,
+        (batch, seqs): &NumberedBatch,
     ) {
         let spaces = self.spaces.read();
         if spaces.is_empty() {
             return;
         }
-        for (place, change) in (0_u32..).zip(kind.changes(&**batch)) {
+        for (offset, change) in (0_u32..).zip(kind.changes(&**batch)) {
             match change.of_units() {
                 Some(units::Change::Space(change)) => {
                     if let Some(indexes) = spaces.get(&change.space) {
-                        let seq = numbers.get(place as usize).copied().unwrap_or(place);
+                        let seq = seqs.get(offset as usize).copied().unwrap_or(offset);
                         notify(
                             indexes,
                             change,

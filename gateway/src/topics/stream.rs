@@ -49,7 +49,7 @@ impl Stream {
 
     /// Records a change, even if it produces no message, and disconnects the subscribers that it removes from the staff. They can
     /// reconnect and resume their other subscriptions.
-    pub(super) fn change(&mut self, change: &dyn AnyChange, cursor: Cursor) {
+    pub(super) fn record_change(&mut self, change: &dyn AnyChange, cursor: Cursor) {
         self.changed = cursor.max(self.changed);
         if let Some(domain_change) = change.of_domain()
             && let Some(staff) = domain_change.staff()
@@ -69,7 +69,7 @@ impl Stream {
     }
 
     /// Caches a snapshot, unless the cached one is at least as new.
-    pub(super) fn keep(&mut self, snapshot: Snapshot, position: Cursor) {
+    pub(super) fn cache_snapshot(&mut self, snapshot: Snapshot, position: Cursor) {
         if self
             .snapshot
             .as_ref()

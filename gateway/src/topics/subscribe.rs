@@ -17,7 +17,7 @@ use super::codec::EventContext;
 use super::hub::Hub;
 use super::outlet::Outlet;
 use super::past::{ClientCursor, Missed, NoReplay, ResumeRequest, SubscriptionStart, replay};
-use super::ring::as_delivered;
+use super::ring::replay_messages;
 use super::subscribers::SubscriberKey;
 use super::units::run_watch;
 use crate::convert::now;
@@ -123,7 +123,7 @@ impl Hub {
         self.registry_of(topic.id())
             .add_watcher(topic, subscriber.key, watch, position);
         let head = self.head(subscriber, topic, Pace::Immediate);
-        let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
+        let missed = |last_seen| self.missed((topic, None), last_seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
@@ -147,7 +147,7 @@ impl Hub {
     {
         match past {
             SubscriptionStart::NotRequested => return Ok(Resumed::NeedsSnapshot(Vec::new())),
-            SubscriptionStart::Since(seen) => match missed(seen).await {
+            SubscriptionStart::Since(last_seen) => match missed(last_seen).await {
                 Ok((mut events, live_after)) => {
                     let mut messages = vec![message::resumed(head, "replayed")];
                     messages.append(&mut events);
@@ -157,9 +157,9 @@ impl Hub {
                     }));
                 }
                 Err(NoReplay::Later(failure)) => return Err(failure),
-                Err(NoReplay::Lost | NoReplay::Forgotten) => {}
+                Err(NoReplay::NeedsSnapshot | NoReplay::NotInMemory) => {}
             },
-            SubscriptionStart::Lost => {}
+            SubscriptionStart::OtherEpoch => {}
         }
         self.metrics.resumed(ResumedFrom::Snapshot);
         Ok(Resumed::NeedsSnapshot(vec![message::resumed(
@@ -172,11 +172,11 @@ impl Hub {
     pub async fn missed(
         &self,
         (topic, currency): (Topic, Option<Currency>),
-        seen: ClientCursor,
+        last_seen: ClientCursor,
         registered: Cursor,
         subscriber: &Subscriber,
     ) -> Result<Missed, NoReplay> {
-        let from = seen.upto;
+        let from = last_seen.upto;
         let reader = (subscriber.user(), subscriber.pace);
         let cached = || {
             let cached = self.registry_of(topic.id()).since(topic, from, reader)?;
@@ -204,10 +204,10 @@ impl Hub {
             self.metrics.resumed(ResumedFrom::Grid);
             self.registry_of(topic.id())
                 .backfill(topic, (from, live_after), &events);
-            Ok((as_delivered(events.iter(), reader), live_after))
+            Ok((replay_messages(events.iter(), reader), live_after))
         };
         let requester = (topic, subscriber.address);
-        self.find_missed(requester, (seen, registered), cached, read)
+        self.find_missed(requester, (last_seen, registered), cached, read)
             .await
     }
 
@@ -232,7 +232,7 @@ impl Hub {
         let (snapshot, position) = read.await?;
         let snapshot = Arc::new(snapshot);
         self.registry_of(topic.id())
-            .keep(topic, snapshot.clone(), position);
+            .cache_snapshot(topic, snapshot.clone(), position);
         Ok((snapshot, position))
     }
 }

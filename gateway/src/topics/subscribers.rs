@@ -34,7 +34,7 @@ pub struct Subscribers {
 impl Subscribers {
     /// Adds a subscriber, or changes its pace. Returns whether it is the only one at that pace.
     pub fn insert(&mut self, key: SubscriberKey, pace: Pace, outlet: Arc<Outlet>) -> bool {
-        self.take_out(key);
+        self.remove_from_groups(key);
         self.idle_since = None;
         let group = &mut self.groups[pace.place()];
         group.audience = None;
@@ -43,13 +43,13 @@ impl Subscribers {
     }
 
     pub fn remove(&mut self, key: SubscriberKey) {
-        self.take_out(key);
+        self.remove_from_groups(key);
         if self.groups.iter().all(|group| group.outlets.is_empty()) {
             self.idle_since.get_or_insert_with(Instant::now);
         }
     }
 
-    fn take_out(&mut self, key: SubscriberKey) {
+    fn remove_from_groups(&mut self, key: SubscriberKey) {
         for group in &mut self.groups {
             if group.outlets.remove(&key).is_some() {
                 group.audience = None;
@@ -91,7 +91,7 @@ impl Subscribers {
         others.map(|(_, outlet)| Arc::clone(outlet)).collect()
     }
 
-    /// Removes the other subscribers and closes their connections. Their clients resume, and so are authorised again.
+    /// Removes the subscribers that `may_stay` rejects, and closes their connections. Their clients resume, and so are authorised again.
     pub(super) fn disconnect_unless(&mut self, may_stay: impl Fn(&SubscriberKey) -> bool) {
         for group in &mut self.groups {
             for (_, outlet) in group.outlets.extract_if(.., |key, _| !may_stay(key)) {

@@ -49,7 +49,7 @@ pub enum IfSlow {
 #[derive(Debug)]
 enum Stage {
     Opening {
-        held: Vec<Arc<Delivery>>,
+        buffered: Vec<Arc<Delivery>>,
     },
     Live {
         /// The cursor of the last event.
@@ -88,15 +88,15 @@ pub(crate) enum DeliveryAction {
 pub(crate) struct Subscriptions {
     entries: Vec<Entry>,
     subscriptions_max: usize,
-    held_max: usize,
+    buffered_max: usize,
 }
 
 impl Subscriptions {
-    pub(crate) fn new(subscriptions_max: usize, held_max: usize) -> Self {
+    pub(crate) fn new(subscriptions_max: usize, buffered_max: usize) -> Self {
         Self {
             entries: Vec::new(),
             subscriptions_max,
-            held_max,
+            buffered_max,
         }
     }
 
@@ -104,11 +104,11 @@ impl Subscriptions {
     pub(crate) fn begin(&mut self, topic: Topic) -> bool {
         let entry = Entry {
             topic,
-            stage: Stage::Opening { held: Vec::new() },
+            stage: Stage::Opening { buffered: Vec::new() },
             request_id: None,
         };
         match self.position(topic) {
-            Some(place) => self.entries[place] = entry,
+            Some(index) => self.entries[index] = entry,
             None if self.entries.len() < self.subscriptions_max => {
                 // Most clients have one subscription, and the default growth would allocate four entries.
                 self.entries.reserve_exact(1);
@@ -125,14 +125,14 @@ impl Subscriptions {
         topic: Topic,
         live_after: Cursor,
     ) -> Option<Vec<Arc<Delivery>>> {
-        let place = self.position(topic)?;
-        let entry = &mut self.entries[place];
-        let Stage::Opening { held } = &mut entry.stage else {
+        let index = self.position(topic)?;
+        let entry = &mut self.entries[index];
+        let Stage::Opening { buffered } = &mut entry.stage else {
             return None;
         };
         let mut after = live_after;
         let mut sent_index = live_after.index;
-        let mut due = std::mem::take(held);
+        let mut due = std::mem::take(buffered);
         due.retain(|delivery| {
             let is_new = delivery.cursor > after;
             if is_new {
@@ -152,8 +152,8 @@ impl Subscriptions {
     }
 
     pub(crate) fn set_request_id(&mut self, topic: Topic, id: RequestId) {
-        if let Some(place) = self.position(topic) {
-            self.entries[place].request_id = id;
+        if let Some(index) = self.position(topic) {
+            self.entries[index].request_id = id;
         }
     }
 
@@ -178,14 +178,14 @@ impl Subscriptions {
     }
 
     pub(crate) fn detach(&mut self, topic: Topic) {
-        if let Some(place) = self.position(topic) {
-            self.entries[place].stage = Stage::Detached;
+        if let Some(index) = self.position(topic) {
+            self.entries[index].stage = Stage::Detached;
         }
     }
 
     pub(crate) fn is_opening(&self, topic: Topic) -> bool {
         self.position(topic)
-            .is_some_and(|place| matches!(self.entries[place].stage, Stage::Opening { .. }))
+            .is_some_and(|index| matches!(self.entries[index].stage, Stage::Opening { .. }))
     }
 
     pub(crate) fn remove(&mut self, topic: Topic) {
@@ -219,15 +219,15 @@ impl Subscriptions {
         delivery: &Arc<Delivery>,
         keeps_up: bool,
     ) -> DeliveryAction {
-        let held_max = self.held_max;
-        let Some(place) = self.position(delivery.topic) else {
+        let buffered_max = self.buffered_max;
+        let Some(index) = self.position(delivery.topic) else {
             return DeliveryAction::Nothing;
         };
-        match &mut self.entries[place].stage {
+        match &mut self.entries[index].stage {
             Stage::Detached => DeliveryAction::Nothing,
-            Stage::Opening { held } if held.len() >= held_max => DeliveryAction::TooSlow,
-            Stage::Opening { held } => {
-                held.push(Arc::clone(delivery));
+            Stage::Opening { buffered } if buffered.len() >= buffered_max => DeliveryAction::TooSlow,
+            Stage::Opening { buffered } => {
+                buffered.push(Arc::clone(delivery));
                 DeliveryAction::Nothing
             }
             Stage::Live { after, .. } if delivery.cursor <= *after => DeliveryAction::Nothing,
@@ -265,12 +265,12 @@ impl Subscriptions {
 
     /// Marks the topic as caught up to `cursor`. Returns the index after which updates were skipped.
     pub(crate) fn catch_up(&mut self, topic: Topic, cursor: Cursor) -> Option<u64> {
-        let place = self.position(topic)?;
+        let index = self.position(topic)?;
         let Stage::Live {
             after,
             sent_index,
             is_behind,
-        } = &mut self.entries[place].stage
+        } = &mut self.entries[index].stage
         else {
             return None;
         };

@@ -1,7 +1,7 @@
 //! Queues of takers that wait for the same entries of a space.
 //!
 //! Each entry that becomes available raises one *signal* for its partition, and each signal gives one taker a [`Turn`] to look
-//! there. Only the first taker of a queue waits for a signal; the others wait for its place.
+//! there. Only the first taker of a queue waits for a signal; the others wait to become the first.
 //!
 //! Invariant: while a partition may have an entry, it has an unused signal or a running turn. It starts with one signal, and a turn
 //! leaves one behind unless it has found the partition empty. So no wake-up is lost if a taker fails or disconnects.
@@ -21,14 +21,14 @@ use super::spaces::{Interruption, Listener, Matched, Registration};
 const SEARCH_PERIOD: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
-struct Counts {
+struct SignalCounts {
     raised: u64,
     used: u64,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    partitions: BTreeMap<PartitionId, Counts>,
+    partitions: BTreeMap<PartitionId, SignalCounts>,
     /// The partition of the latest turn. Partitions alternate, so that a busy one starves no other.
     latest: Option<PartitionId>,
     turns: usize,
@@ -39,13 +39,13 @@ struct State {
 #[derive(Debug, Default)]
 pub(crate) struct Signals {
     state: Mutex<State>,
-    first_place: AsyncMutex<()>,
+    head_of_queue: AsyncMutex<()>,
     raised: Notify,
 }
 
 impl Signals {
     pub(crate) fn new(partitions: impl Iterator<Item = PartitionId>) -> Self {
-        let unknown = |partition| (partition, Counts { raised: 1, used: 0 });
+        let unknown = |partition| (partition, SignalCounts { raised: 1, used: 0 });
         let signals = Self::default();
         signals
             .state
@@ -64,7 +64,7 @@ impl Signals {
 
     /// Waits for a signal, in the order of arrival. Cancel safe.
     pub(crate) async fn turn(&self) -> Turn<'_> {
-        let _first = self.first_place.lock().await;
+        let _first = self.head_of_queue.lock().await;
         loop {
             if let Some(turn) = self.try_turn() {
                 return turn;
@@ -88,7 +88,7 @@ impl Signals {
         Some(Turn {
             signals: self,
             partition,
-            seen: counts.raised,
+            raised_before: counts.raised,
             is_empty: false,
         })
     }
@@ -123,7 +123,7 @@ pub(crate) struct Turn<'a> {
     signals: &'a Signals,
     pub(crate) partition: PartitionId,
     /// The number of signals that were raised before the turn.
-    seen: u64,
+    raised_before: u64,
     is_empty: bool,
 }
 
@@ -142,7 +142,7 @@ impl Drop for Turn<'_> {
             return;
         };
         if self.is_empty {
-            counts.used = counts.used.max(self.seen);
+            counts.used = counts.used.max(self.raised_before);
         } else if counts.used == counts.raised {
             counts.raised += 1;
             self.signals.raised.notify_one();

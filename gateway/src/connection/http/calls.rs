@@ -27,9 +27,9 @@ use crate::units::check_stray;
 use crate::units::routes::{self, FIND_PATH, HANDLER_PATH, find_uri, request_of};
 
 pub(super) fn routes(table: &'static CallTable) -> Router<Arc<Shared>> {
-    let of_units = on(MethodFilter::GET.or(MethodFilter::POST), serve_unit);
+    let unit_handler = on(MethodFilter::GET.or(MethodFilter::POST), serve_unit);
     let router = Router::new()
-        .route(HANDLER_PATH, of_units)
+        .route(HANDLER_PATH, unit_handler)
         .route(FIND_PATH, on(MethodFilter::GET, serve_find));
     table.iter().fold(router, |router, call| {
         let method = MethodFilter::try_from(call.method.clone()).unwrap_or(MethodFilter::POST);
@@ -63,8 +63,8 @@ pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'
 }
 
 /// A request's cost against the rate limits of its IP address and its user.
-pub fn cost(call: Option<&Call>, uri: &Uri, of_route: &dyn Fn(&str) -> Cost) -> u64 {
-    let cost = call.map_or_else(|| of_route(uri.path()), |call| call.cost);
+pub fn cost(call: Option<&Call>, uri: &Uri, route_cost: &dyn Fn(&str) -> Cost) -> u64 {
+    let cost = call.map_or_else(|| route_cost(uri.path()), |call| call.cost);
     cost.of(RawRequest::Query(uri))
 }
 
@@ -142,10 +142,10 @@ async fn serve(
         true => read_consistency(&parts.uri)?,
         false => Read::Linearizable,
     };
-    let address = RawPathParams::from_request_parts(&mut parts, &()).await;
-    let address = address.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
-    let mut address = address.iter().map(|(_, part)| Text(part.into()));
-    let address: PathValues<'_> = [address.next(), address.next()];
+    let path_values = RawPathParams::from_request_parts(&mut parts, &()).await;
+    let path_values = path_values.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
+    let mut path_values = path_values.iter().map(|(_, part)| Text(part.into()));
+    let path_values: PathValues<'_> = [path_values.next(), path_values.next()];
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let ignored_fields = body.ignored_fields();
@@ -153,7 +153,7 @@ async fn serve(
         caller,
         key: key.as_deref(),
     };
-    let begin = |raw| call.begin((&shared, by), (&address, raw), read);
+    let begin = |raw| call.begin((&shared, by), (&path_values, raw), read);
     let query = uri.query().map(|query| query_as_json(Some(query)));
     let json;
     let done = if call.is_command() && call.has_raw_values {
@@ -161,35 +161,35 @@ async fn serve(
         json = text;
         let raw = RawRequest::Body(&json);
         if let Some(query) = &query {
-            call.check_stray(by, (&address, raw), query)?;
+            call.check_stray(by, (&path_values, raw), query)?;
         }
         begin(raw)?.await?
     } else if call.is_command() && call.takes_input() {
         let reader = body.start_reading(call.bytes_max).await?;
         if let Some(start) = reader.if_large() {
-            let admitted = LargeRequest::admit((&shared, by), (call, &address), start);
+            let admitted = LargeRequest::admit((&shared, by), (call, &path_values), start);
             let request = Box::pin(admitted).await?;
             let body = reader.finish().await?;
             if let Some(query) = &query {
                 let raw = RawRequest::Body(str::from_utf8(&body).unwrap_or_default());
-                strays::check((&shared, by), (call, &address, raw), query).await?;
+                strays::check((&shared, by), (call, &path_values, raw), query).await?;
             }
             Box::pin(request.run(body, |json| RawRequest::Body(json))).await?
         } else {
             json = checked_text(reader.finish().await?)?;
             let raw = RawRequest::Body(&json);
             if let Some(query) = &query {
-                strays::check((&shared, by), (call, &address, raw), query).await?;
+                strays::check((&shared, by), (call, &path_values, raw), query).await?;
             }
             begin(raw)?.await?
         }
     } else {
         let raw = RawRequest::Query(&uri);
         if let Some(query) = &query {
-            call.check_stray(by, (&address, raw), query)?;
+            call.check_stray(by, (&path_values, raw), query)?;
         }
         if let Some(stray) = body.stray().await? {
-            strays::check((&shared, by), (call, &address, raw), &stray).await?;
+            strays::check((&shared, by), (call, &path_values, raw), &stray).await?;
         }
         begin(raw)?.await?
     };

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use serde_json::value::{RawValue, to_raw_value};
 
 /// The maximum size of a command's response.
-const ANSWER_BYTES_MAX: usize = 1 << 20;
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 /// The ignored fields of one request, recorded when its body is parsed and added to its response.
 #[derive(Clone, Debug, Default)]
@@ -29,7 +29,7 @@ impl IgnoredFields {
             return response;
         }
         let (head, body) = response.into_parts();
-        let Ok(bytes) = to_bytes(body, ANSWER_BYTES_MAX).await else {
+        let Ok(bytes) = to_bytes(body, RESPONSE_BYTES_MAX).await else {
             tracing::error!("a response exceeds the size limit");
             return Response::from_parts(head, Body::empty());
         };

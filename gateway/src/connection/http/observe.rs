@@ -61,7 +61,7 @@ pub(super) async fn observe(
     let mut response = if shared.identity.admits_origin(peer, uri, headers) {
         match admit(shared, call, &request) {
             Ok(permit) => {
-                // Boxed, because this future would otherwise have room for it twice.
+                // Boxed, because the enclosing future would otherwise store this one twice.
                 let serving = Box::pin(identify(shared, call, request, next)).instrument(span);
                 let response = match traced {
                     Some((traced, ..)) => Box::pin(traced.context.scope(serving)).await,

@@ -74,7 +74,7 @@ async fn ready(shared: SharedState, uri: Uri) -> HttpResult {
     };
     let lacks_replicas = missing_replicas.as_ref().is_some_and(|all| !all.is_empty());
     let reason = shared.unready_reason();
-    // A ready gateway may reach leaders that its own replicas do not hear.
+    // A ready gateway may reach leaders that its node's replicas have lost contact with.
     let is_serving = reason.is_none();
     let reason = reason.or(lacks_replicas.then_some("the node lacks replicas; stop no other node"));
     let node = shared.node().ok();

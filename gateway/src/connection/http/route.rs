@@ -105,9 +105,9 @@ pub(super) async fn route(
         _ => &mut gateways,
     };
     shuffle(preferred, || shared.edge.rng.unique());
-    let places = gateways.into_iter().filter_map(GatewayAddress::at);
+    let addresses = gateways.into_iter().filter_map(GatewayAddress::at);
     ok(&Route {
-        gateways: places.take(ROUTE_GATEWAYS_MAX).collect(),
+        gateways: addresses.take(ROUTE_GATEWAYS_MAX).collect(),
         retry_after_ms: shared.edge.rng.retry_after_ms(),
     })
 }

@@ -55,9 +55,9 @@ impl Registry {
 
 impl Stream {
     /// Flushes the pending merged update to the subscribers that are about to get `next` immediately.
-    pub(super) fn merged_before(
+    pub(super) fn flush_merged_before(
         &mut self,
-        of: Topic,
+        topic: Topic,
         next: &RingEvent,
         pending: &mut PendingUpdates,
     ) -> Vec<Dispatch> {
@@ -65,23 +65,23 @@ impl Stream {
         for pace in Pace::merged() {
             let pending = &mut pending[pace.place()];
             let audience = match (&next.update, &next.own) {
-                (None, _) if pending.remove(&of) => self.subscribers.at(pace),
-                (Some(_), Some((owner, _))) if pending.contains(&of) => {
+                (None, _) if pending.remove(&topic) => self.subscribers.at(pace),
+                (Some(_), Some((owner, _))) if pending.contains(&topic) => {
                     self.subscribers.of(*owner, iter::once(pace))
                 }
                 _ => continue,
             };
-            dispatches.extend(self.publish_merged(of, audience));
+            dispatches.extend(self.publish_merged(topic, audience));
         }
         dispatches
     }
 
     /// The latest merged update; `None` if the last event was unmergeable or the audience is empty.
-    fn publish_merged(&self, of: Topic, audience: Audience) -> Option<Dispatch> {
+    fn publish_merged(&self, topic: Topic, audience: Audience) -> Option<Dispatch> {
         let &(ref update, cursor) = self.merged.as_ref().filter(|_| !audience.is_empty())?;
-        let message = update.message(of, cursor);
+        let message = update.message(topic, cursor);
         Some(Dispatch {
-            delivery: Delivery::new((of, cursor), &message, IfSlow::KeepLatest),
+            delivery: Delivery::new((topic, cursor), &message, IfSlow::KeepLatest),
             audience,
         })
     }
