@@ -24,7 +24,7 @@ pub trait Domain {
 
     /// The logical size of this domain's part of an entity, which lies in `slot`; 0 if it has none. See [`crate::budget`].
     ///
-    /// Every command that adds calls it, so a part without a small fixed bound keeps a running total. The result must be
+    /// Every command that adds data calls this, so a part without a small fixed bound keeps a running total. The result must be
     /// the same after a restore.
     fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64;
 

@@ -39,7 +39,7 @@ impl Actor {
     }
 }
 
-/// Encodes an [`Actor`] with all its fields, inside a message that is stored by name. Older builds ignore the added field.
+/// Encodes an [`Actor`] with all its fields, inside a message that is stored by name. Older builds ignore the added fields.
 pub mod with_roles {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

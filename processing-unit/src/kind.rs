@@ -1,4 +1,4 @@
-//! The seam between the platform and the space that a grid runs, whose types only its own crate can name.
+//! The type-erased interface between the platform and the space that a grid runs, whose types only its own crate can name.
 
 use std::any::Any;
 use std::fmt::Debug;

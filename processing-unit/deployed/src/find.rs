@@ -94,7 +94,7 @@ impl Find {
 /// An entity's state, or a row of a collection, in a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FoundRow {
-    /// Its entry; see [`ordering`](crate::ordering).
+    /// The row's encoded index entry, which orders the page; see [`ordering`](crate::ordering).
     #[serde(with = "serde_bytes")]
     pub position: Vec<u8>,
     /// The entity's ID.

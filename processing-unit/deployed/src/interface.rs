@@ -158,7 +158,7 @@ pub enum Audience {
     Watchers,
     /// The subscribers, and the exporter if its settings select the event.
     Exported,
-    /// No others.
+    /// Only SQL and the audit trail.
     Private,
 }
 
@@ -249,7 +249,7 @@ impl EntityType {
         items.find(|(_, item)| item.kind == kind && item.name == name)
     }
 
-    /// The handler that a client means. A watch handler is also a query, and a subscription needs no name.
+    /// Finds a handler by kind and name. A watch handler is also a query, and a subscription needs no name.
     ///
     /// # Errors
     /// A message that lists the existing handlers.

@@ -91,9 +91,9 @@ impl Serialize for Json {
 }
 
 /// Copies a text once, without a `String` in between.
-struct SharedText;
+struct ArcStrVisitor;
 
-impl serde::de::Visitor<'_> for SharedText {
+impl serde::de::Visitor<'_> for ArcStrVisitor {
     type Value = Arc<str>;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -109,7 +109,7 @@ impl<'de> Deserialize<'de> for Json {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Ok(Self(match deserializer.is_human_readable() {
             true => Box::<RawValue>::deserialize(deserializer)?.get().into(),
-            false => deserializer.deserialize_string(SharedText)?,
+            false => deserializer.deserialize_string(ArcStrVisitor)?,
         }))
     }
 }

@@ -68,7 +68,7 @@ pub const BATCH_OPERATIONS_MAX: usize = 128;
 pub const BATCH_BYTES_MAX: usize = 1 << 20;
 /// The lifetime of a space's entry: 100 years.
 pub const TTL_MS_MAX: u64 = 100 * 365 * 24 * 3_600_000;
-/// One take's or one renewal's lease.
+/// The duration of a lease on a space's entry, for each take or renewal.
 pub const LEASE_MS_MAX: u64 = 24 * 3_600_000;
 
 /// The events of one call.
@@ -123,7 +123,7 @@ pub const BURST_MS: u64 = 200;
 /// No further timer, message or migration starts in a log entry that has spent this much fuel on them.
 pub const ENTRY_BACKGROUND_FUEL_MAX: u64 = 2_000_000;
 
-/// The lowest byte limit that an operator may set. A lower number has probably lost its unit.
+/// The lowest byte limit that an operator may set. A lower number probably lacks a suffix such as MiB.
 pub const LIMIT_BYTES_MIN: u64 = 1 << 10;
 /// The highest limit that an operator may set for a unit's bytes in one partition.
 pub const LIMIT_UNIT_BYTES_MAX: u64 = 64 << 30;

@@ -500,7 +500,7 @@ pub struct Row {
 }
 
 impl Row {
-    pub(crate) fn of_entry(space: &str, id: Uuid, entry: &spaces::Entry, is_deleted: bool) -> Self {
+    pub(crate) fn from_space_entry(space: &str, id: Uuid, entry: &spaces::Entry, is_deleted: bool) -> Self {
         Self {
             of: entry.address(space, id),
             key: String::new(),
@@ -517,7 +517,7 @@ impl Row {
 
 impl From<&EntryChange> for Row {
     fn from(change: &EntryChange) -> Self {
-        Self::of_entry(
+        Self::from_space_entry(
             &change.space,
             change.id,
             &change.entry,

@@ -18,7 +18,7 @@ const MEMBER_VERSION: uuid::Version = uuid::Version::Sha1;
 const CACHED_KEYS_MAX: usize = 4_096;
 
 thread_local! {
-    /// Pairs of a plain key and the member's key, placed by the former. A search takes about 10 µs.
+    /// Pairs of a plain key and the member's key, indexed by the plain key. A cache miss takes about 10 µs.
     static MEMBER_KEYS: RefCell<Vec<(Uuid, Uuid)>> = RefCell::new(vec![Default::default(); CACHED_KEYS_MAX]);
 }
 

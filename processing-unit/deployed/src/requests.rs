@@ -21,7 +21,7 @@ pub const KEY_EXPIRED: &str = "after 23 hours the service may have forgotten the
 /// The path and query that a handler appends to a service's URL.
 const PATH_BYTES_MAX: usize = 1 << 10;
 
-/// What a reply handler learns about its request.
+/// The result of a request, as its reply handler receives it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
     /// The receiver's output.
@@ -55,10 +55,10 @@ impl Response {
     }
 }
 
-/// What a request to an entity carries beyond a message.
+/// The correlation ID and the deadline of a request to an entity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
-    /// The answer names it.
+    /// The correlation ID, which the response repeats.
     pub id: Uuid,
     /// The receiver does not run the handler after this time.
     pub deadline: Timestamp,
@@ -89,7 +89,7 @@ impl Route {
         let is_plain =
             |byte: u8| byte.is_ascii_alphanumeric() || b"-._~%!$&'()*+,;=:@/?".contains(&byte);
         // The operator's secret must reach only paths below the assigned URL.
-        let climbs = || {
+        let has_path_traversal = || {
             let segments = path.split('?').next().unwrap_or_default();
             let decoded = segments.to_ascii_lowercase().replace("%2e", ".");
             decoded.contains("..")
@@ -98,7 +98,7 @@ impl Route {
         if !has_valid_start
             || path.len() > PATH_BYTES_MAX
             || !path.bytes().all(is_plain)
-            || climbs()
+            || has_path_traversal()
         {
             return Err(format!(
                 "a request's path begins with / or ?, is percent-encoded, and has at most {PATH_BYTES_MAX} bytes and no `..`"
@@ -193,9 +193,9 @@ pub fn service_receiver(unit: &str, service: &str) -> Uuid {
 /// The result of a [`ServiceRequest`]'s job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ServiceResult {
-    /// Of the first job: the request may be sent.
+    /// From the reachability check: the request may be sent.
     Reachable,
-    /// Of the first job: the request will not be sent, for this reason.
+    /// From the reachability check: the request will not be sent, for this reason.
     NotSent(String),
     /// The service has accepted or rejected the request.
     Answered(Response),

@@ -11,7 +11,7 @@ use crate::interface::Kind;
 use crate::json::Json;
 use crate::limits::Limits;
 
-/// The length of [`UnitStatus::blocked`].
+/// The maximum length of [`UnitStatus::blocked`].
 pub(crate) const BLOCKED_LISTED_MAX: usize = 10;
 
 /// A unit's figures in one partition.
@@ -191,7 +191,7 @@ pub struct Progress {
     pub staged: u32,
     /// The partitions that have applied it.
     pub activated: u32,
-    /// The partitions whose answers are due.
+    /// The partitions that have not acknowledged the current step.
     pub waits_for: Vec<u32>,
 }
 

@@ -1,4 +1,4 @@
-//! Byte budgets of entities. A space compares the sum of `Domain::bytes_of` with the budget before each command that adds.
+//! Byte budgets of entities. A space compares the sum of `Domain::bytes_of` with the budget before each command that adds data.
 
 pub mod messages;
 mod watch_list;

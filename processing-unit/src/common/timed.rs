@@ -24,7 +24,7 @@ pub trait Due: Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'sta
     fn due(&self) -> Option<Timestamp>;
 }
 
-/// Invariant: `due` has the deadline of everything in `slots`, and `bytes` the logical size of each entity in them.
+/// Invariant: `due` has the deadline of each value in `slots`, and `bytes` the logical size of each entity in them.
 #[derive(Debug)]
 pub struct DeadlineMap<T> {
     slots: SlotMap<Entities<Key, Named<T>>>,

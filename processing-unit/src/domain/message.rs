@@ -30,12 +30,12 @@ pub trait Rejection {
 /// Declares a domain's `Rejection`. Each variant has an error code, either the domain's own or a `shared` one.
 #[macro_export]
 macro_rules! rejections {
-    ($($(#[$about:meta])* $Name:ident $(($Held:ty))? $({$($field:tt)*})?
+    ($($(#[$attribute:meta])* $Name:ident $(($Payload:ty))? $({$($field:tt)*})?
         => $(shared $shared:literal)? $($own:literal)?,)*) => {
         /// The reason why a request was rejected.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
         pub enum Rejection {
-            $($(#[$about])* $Name $(($Held))? $({$($field)*})?,)*
+            $($(#[$attribute])* $Name $(($Payload))? $({$($field)*})?,)*
         }
 
         impl Rejection {
@@ -58,14 +58,14 @@ pub use rejections;
 /// Declares enums with one variant per message type of a domain. Each enum dereferences to the trait that its variants share.
 #[macro_export]
 macro_rules! domain_enums {
-    ($($(#[$about:meta])* $Enum:ident: $Trait:path {
-        $($(#[$of_part:meta])* $Name:ident($Part:ty),)*
+    ($($(#[$attribute:meta])* $Enum:ident: $Trait:path {
+        $($(#[$variant_attribute:meta])* $Name:ident($Part:ty),)*
     })*) => {$(
-        $(#[$about])*
+        $(#[$attribute])*
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[expect(missing_docs, reason = "each variant is documented by its type")]
         pub enum $Enum {
-            $($(#[$of_part])* $Name($Part),)*
+            $($(#[$variant_attribute])* $Name($Part),)*
         }
 
         $(impl From<$Part> for $Enum {

@@ -16,9 +16,9 @@ pub const RECORD_PAGE_BYTES_MAX: u64 = 1 << 20;
 pub struct RecordPage<Record> {
     pub records: Vec<Record>,
     /// How many records of the current slot were skipped or taken.
-    passed: u64,
+    slot_offset: u64,
     /// Whether a record was left out for lack of room.
-    is_cut: bool,
+    is_truncated: bool,
     skip: u64,
     bytes_left: u64,
     has_unit_rows: bool,
@@ -29,8 +29,8 @@ impl<Record: Serialize> RecordPage<Record> {
     pub const fn new(skip: u64, bytes_max: u64) -> Self {
         Self {
             records: Vec::new(),
-            passed: 0,
-            is_cut: false,
+            slot_offset: 0,
+            is_truncated: false,
             skip,
             bytes_left: bytes_max,
             has_unit_rows: true,
@@ -45,7 +45,7 @@ impl<Record: Serialize> RecordPage<Record> {
     }
 
     pub(crate) const fn takes_unit_rows(&self) -> bool {
-        self.has_unit_rows && !self.is_cut
+        self.has_unit_rows && !self.is_truncated
     }
 
     /// Fills the page, starting at slot `first`. Returns its records, and the slot and skip count of the next page.
@@ -56,24 +56,24 @@ impl<Record: Serialize> RecordPage<Record> {
     ) -> (Vec<Record>, Option<(u16, u64)>) {
         for slot in (first..SLOT_COUNT).filter_map(Slot::new) {
             add_slot(slot, &mut self);
-            if self.is_cut {
-                return (self.records, Some((slot.number(), self.passed)));
+            if self.is_truncated {
+                return (self.records, Some((slot.number(), self.slot_offset)));
             }
             if self.records.len() >= RECORDS_LISTED_MIN {
                 return (self.records, Some((slot.number() + 1, 0)));
             }
-            (self.skip, self.passed) = (0, 0);
+            (self.skip, self.slot_offset) = (0, 0);
         }
         (self.records, None)
     }
 
     pub fn add(&mut self, record: impl FnOnce() -> Record) {
         if self.bytes_left == 0 {
-            self.is_cut = true;
+            self.is_truncated = true;
             return;
         }
-        self.passed += 1;
-        if self.passed > self.skip {
+        self.slot_offset += 1;
+        if self.slot_offset > self.skip {
             self.push(record());
         }
     }

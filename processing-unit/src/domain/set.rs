@@ -37,7 +37,7 @@ pub trait DomainSet<C: From<Change>> {
     /// Delivers the stored messages that have become readable, and fires up to `limit` deadlines.
     fn fire_due(&mut self, context: &mut ApplyContext<C>, limit: usize) {
         let (level, now) = (context.feature_level(), context.now());
-        // Each call looks at all unread messages, so it takes many whatever the limit.
+        // `take` scans all undecodable messages, so its batch size does not depend on `limit`.
         let readable = self
             .unread()
             .take::<Self::Notice>(level, now, TICK_DEADLINES_MAX);
@@ -46,7 +46,7 @@ pub trait DomainSet<C: From<Change>> {
             self.deliver_late(context, Work::Message(message));
         }
         if has_readable && level >= LEVEL_FAULT_ISOLATION {
-            // They are the next deadlines now, and the caller must learn their entity first.
+            // These messages are the next deadlines now, and the caller must learn their entity first.
             return;
         }
         for _ in 0..limit {

@@ -104,11 +104,11 @@ impl Unread {
         for slot in SlotsView::slots(&self.slots) {
             self.slots.get_mut(slot).0.retain(|stored| {
                 let message = &stored.0.letter;
-                let is_read = taken.len() < limit && read::<N>(level, message).is_some();
-                if is_read {
+                let is_taken = taken.len() < limit && read::<N>(level, message).is_some();
+                if is_taken {
                     taken.push(message.clone());
                 }
-                !is_read
+                !is_taken
             });
         }
         self.count -= taken.len();
@@ -131,16 +131,16 @@ impl Unread {
         for Named(stored) in all.map(|stored| &**stored) {
             let from = stored.letter.from;
             let since = Moment(stored.at);
-            let of_sender = senders.entry(from).or_insert(UnreadMessages {
+            let summary = senders.entry(from).or_insert(UnreadMessages {
                 from,
                 since,
                 letters: 0,
             });
-            of_sender.since = of_sender.since.min(since);
-            of_sender.letters += 1;
+            summary.since = summary.since.min(since);
+            summary.letters += 1;
         }
         let mut summaries: Vec<_> = senders.into_values().collect();
-        summaries.sort_by_key(|of_sender| (of_sender.since, of_sender.from));
+        summaries.sort_by_key(|summary| (summary.since, summary.from));
         summaries.truncate(SENDERS_LISTED_MAX);
         summaries
     }

@@ -10,9 +10,9 @@ use uuid::Uuid;
 
 use super::backlog::{Attempt, Wait};
 use super::calls::{PAUSE_MS, Task};
-use super::census::Census;
+use super::census::UnitSummary;
 use super::quotas::MESSAGES_FULL;
-use super::registry::{LogSource, Purpose, Sweep, Unit};
+use super::registry::{LogSource, SweepPurpose, Sweep, Unit};
 use super::share::{STEP_FUEL, Share};
 use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
@@ -27,22 +27,22 @@ use crate::store::{TaskError, Timer, TimerId, cell};
 const MAINTENANCE_SHARE_PERCENT: u64 = 40;
 
 #[derive(Clone, Copy)]
-enum Action {
+enum StepKind {
     Timer,
     /// The message at this position of the inbox.
     Message(usize),
     WaitingMessage(Attempt),
-    /// The next task of a [`Pass`](super::backlog::Pass) over the failed tasks.
-    Pass,
+    /// The next failed task of a [`BulkResolution`](super::backlog::BulkResolution).
+    BulkResolution,
     /// The sweep's next entity, or its end.
     Sweep(Option<Uuid>),
     SweepAgain,
-    /// A slice of the remains of a deleted entity.
+    /// Frees a batch of a deleted entity's cells.
     Free(Uuid),
     RequestTimeout,
-    /// A slice of a space's leases and entries whose time is over.
+    /// Expires a batch of a space's leases and entries.
     Expire,
-    /// A slice of a space's new or removed index.
+    /// Builds or drops a part of a space's index.
     Reindex,
 }
 
@@ -51,24 +51,24 @@ struct Step {
     at: Timestamp,
     /// The entity whose handler runs. A step without a handler has the partition's home key.
     entity: Uuid,
-    action: Action,
+    action: StepKind,
 }
 
 impl Unit {
     /// The next steps of the three lanes that take turns: timers, messages and maintenance. Within a lane the first due step runs.
     fn lanes(
         &self,
-        census: &Census,
+        summary: &UnitSummary,
         home: Uuid,
         suspended: &BTreeSet<Uuid>,
     ) -> [[Option<Step>; 3]; 3] {
         let step = |at, entity, action| {
             (!suspended.contains(&entity)).then_some(Step { at, entity, action })
         };
-        let timer = census
+        let timer = summary
             .due
             .iter()
-            .find_map(|(at, key)| step(*at, *key, Action::Timer));
+            .find_map(|(at, key)| step(*at, *key, StepKind::Timer));
         let inbox = self
             .inbox
             .iter()
@@ -77,48 +77,48 @@ impl Unit {
             step(
                 self.inbox_paused_until,
                 received.message.to.key,
-                Action::Message(position),
+                StepKind::Message(position),
             )
         });
         let waiting = self.backlog.attempts.iter().find_map(|&attempt| {
             let (at, _, (receiver, _)) = attempt;
-            step(at, receiver, Action::WaitingMessage(attempt))
+            step(at, receiver, StepKind::WaitingMessage(attempt))
         });
-        let (sweep_at, deleted) = (self.maintenance.sweeping.paced_at(), census.deleted.first());
+        let (sweep_at, deleted) = (self.maintenance.sweeping.paced_at(), summary.deleted.first());
         let free = deleted.and_then(|key| {
             step(
                 self.maintenance.freeing.paced_at(),
                 home,
-                Action::Free(*key),
+                StepKind::Free(*key),
             )
         });
         let timeout = self
             .requests
             .next_timeout()
-            .and_then(|at| step(at, home, Action::RequestTimeout));
+            .and_then(|at| step(at, home, StepKind::RequestTimeout));
         let sweep = match self.sweep {
             Some(Sweep {
-                purpose: Purpose::Remove { .. },
+                purpose: SweepPurpose::Remove { .. },
                 after,
-            }) => match census.keys_after(after).next() {
+            }) => match summary.keys_after(after).next() {
                 None if deleted.is_some() => None,
-                key => step(sweep_at, home, Action::Sweep(key)),
+                key => step(sweep_at, home, StepKind::Sweep(key)),
             },
             Some(Sweep { after, .. }) => {
-                let key = census
+                let key = summary
                     .keys_after(after)
                     .find(|key| !suspended.contains(key));
-                step(sweep_at, key.unwrap_or(home), Action::Sweep(key))
+                step(sweep_at, key.unwrap_or(home), StepKind::Sweep(key))
             }
             None => self
                 .backlog
                 .sweep_again_at
-                .and_then(|at| step(at, home, Action::SweepAgain)),
+                .and_then(|at| step(at, home, StepKind::SweepAgain)),
         };
         let pass = self
             .backlog
             .pass
-            .and_then(|_| step(Timestamp::ZERO, home, Action::Pass));
+            .and_then(|_| step(Timestamp::ZERO, home, StepKind::BulkResolution));
         [
             [
                 timeout,
@@ -155,12 +155,12 @@ impl Unit {
             lane(
                 table.next_expiry(),
                 self.maintenance.freeing,
-                Action::Expire,
+                StepKind::Expire,
             ),
             lane(
                 table.next_reindexing(),
                 self.maintenance.sweeping,
-                Action::Reindex,
+                StepKind::Reindex,
             ),
             [None; 3],
         ]
@@ -199,7 +199,7 @@ impl Units {
         let home = self.registry.home.unwrap_or_default();
         match self.spaces.table(name) {
             Some(table) if !table.is_gone() => unit.space_lanes(table, home, &self.suspended),
-            _ => unit.lanes(self.entities.census(name), home, &self.suspended),
+            _ => unit.lanes(self.entities.summary(name), home, &self.suspended),
         }
     }
 
@@ -245,29 +245,29 @@ impl Units {
             return;
         };
         let (name, busy_shares) = (name.clone(), self.registry.busy_shares(now));
-        // Adopting earlier failures changes the inbox, so it takes the place of the chosen step.
+        // Moving legacy failures to the backlog changes the inbox, so it takes the place of the chosen step.
         if entry.has_containment() && !self.registry.units[&name].failed.is_empty() {
             self.with_unit(entry, &name, |_| ());
             return self.schedule();
         }
-        let fuel = self.with_unit(entry, &name, |work| {
-            let fuel = STEP_FUEL + work.step(step).unwrap_or(0);
-            let rate = work.unit.limits.background_share();
-            work.unit.background.spend(now, fuel, rate, busy_shares);
+        let fuel = self.with_unit(entry, &name, |context| {
+            let fuel = STEP_FUEL + context.step(step).unwrap_or(0);
+            let rate = context.unit.limits.background_share();
+            context.unit.background.spend(now, fuel, rate, busy_shares);
             let pace = match step.action {
-                Action::Sweep(_) | Action::Reindex if work.entry.has_large_units() => {
-                    &mut work.unit.maintenance.sweeping
+                StepKind::Sweep(_) | StepKind::Reindex if context.entry.has_large_units() => {
+                    &mut context.unit.maintenance.sweeping
                 }
-                Action::Free(_) | Action::Expire => &mut work.unit.maintenance.freeing,
+                StepKind::Free(_) | StepKind::Expire => &mut context.unit.maintenance.freeing,
                 _ => return fuel,
             };
             pace.spend(now, fuel, rate * MAINTENANCE_SHARE_PERCENT / 100, 0);
             fuel
         });
-        let (last, before) = self.registry.background;
+        let (last, fuel_so_far) = self.registry.background;
         self.registry.background = (
             now,
-            fuel.unwrap_or(0) + if last == now { before } else { 0 },
+            fuel.unwrap_or(0) + if last == now { fuel_so_far } else { 0 },
         );
         self.finish_removal(entry, &name);
         self.schedule();
@@ -279,22 +279,22 @@ impl UnitContext<'_> {
     fn step(&mut self, step: Step) -> Option<u64> {
         self.unit.turn = self.unit.next_turn();
         match step.action {
-            Action::Timer => self.fire_timer(step.entity),
-            Action::Message(position) => self.handle_message(position),
-            Action::WaitingMessage(attempt) => self.handle_waiting(attempt),
-            Action::Free(key) => self.free_remains(key),
-            Action::RequestTimeout => self.time_out_request(),
-            Action::Expire => self.with_table(Table::expire).map(|((), fuel)| fuel),
-            Action::Reindex => self.with_table(Table::reindex).map(|((), fuel)| fuel),
-            Action::Pass => self.continue_pass(),
-            Action::Sweep(key) => self.sweep(key),
-            Action::SweepAgain if self.entry.is_memory_full() => {
+            StepKind::Timer => self.fire_timer(step.entity),
+            StepKind::Message(position) => self.handle_message(position),
+            StepKind::WaitingMessage(attempt) => self.handle_waiting(attempt),
+            StepKind::Free(key) => self.free_remains(key),
+            StepKind::RequestTimeout => self.time_out_request(),
+            StepKind::Expire => self.with_table(Table::expire).map(|((), fuel)| fuel),
+            StepKind::Reindex => self.with_table(Table::reindex).map(|((), fuel)| fuel),
+            StepKind::BulkResolution => self.continue_bulk_resolution(),
+            StepKind::Sweep(key) => self.sweep(key),
+            StepKind::SweepAgain if self.entry.is_memory_full() => {
                 self.unit.backlog.sweep_again_at = Some(self.retry_at(MEMORY_FULL, 0));
                 None
             }
-            Action::SweepAgain => {
+            StepKind::SweepAgain => {
                 self.unit.backlog.sweep_again_at = None;
-                self.unit.reset_sweep(Some(Purpose::Upgrade));
+                self.unit.reset_sweep(Some(SweepPurpose::Upgrade));
                 None
             }
         }
@@ -370,33 +370,33 @@ impl UnitContext<'_> {
         Some(fuel)
     }
 
-    pub(super) fn set_timer(&mut self, of: &Address, id: &TimerId, timer: Option<&Timer>) {
-        let mut draft = self.draft(of);
+    pub(super) fn set_timer(&mut self, address: &Address, id: &TimerId, timer: Option<&Timer>) {
+        let mut draft = self.draft(address);
         draft.set_timer(id, timer);
         self.store(draft.finish());
     }
 }
 
 impl Unit {
-    pub(super) fn failed_count(&self, census: &Census) -> u64 {
-        census.failed_timers + (self.failed.len() + self.backlog.failed.len()) as u64
+    pub(super) fn failed_count(&self, summary: &UnitSummary) -> u64 {
+        summary.failed_timers + (self.failed.len() + self.backlog.failed.len()) as u64
     }
 
     /// The number of entities whose state or rows do not have the active shape of their type.
-    pub(super) fn unmigrated(&self, census: &Census) -> u64 {
-        census.count_entities(|stage| {
+    pub(super) fn unmigrated(&self, summary: &UnitSummary) -> u64 {
+        summary.count_entities(|stage| {
             self.versions
                 .active_shape(&stage.entity)
                 .is_some_and(|(active, _)| stage.shapes != [active])
         })
     }
 
-    pub(super) fn needs_sweep(&self, census: &Census) -> bool {
-        let unindexed = census.count_entities(|stage| {
+    pub(super) fn needs_sweep(&self, summary: &UnitSummary) -> bool {
+        let unindexed = summary.count_entities(|stage| {
             self.versions
                 .indexes(&stage.entity)
                 .is_some_and(|indexes| indexes.generation != stage.generation)
         });
-        census.failed_timers + self.unmigrated(census) + unindexed > 0
+        summary.failed_timers + self.unmigrated(summary) + unindexed > 0
     }
 }

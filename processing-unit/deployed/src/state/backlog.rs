@@ -39,7 +39,7 @@ pub(super) struct Received {
 pub(super) enum Payload {
     Message(Received),
     Webhook(Arc<Webhook>),
-    /// It only waits: its failure is an answer.
+    /// Never becomes a failed task: its sender gets the error as the response.
     Request(Received, Terms),
     Reply(Arc<ReplyTask>),
     /// A request whose attempts have ended without a usable answer.
@@ -130,7 +130,7 @@ impl Payload {
 pub(super) struct BacklogTask {
     pub(super) number: u64,
     pub(super) payload: Payload,
-    /// Whether it arrived beyond the limits.
+    /// Whether the task exceeded the backlog's limits on arrival, and so blocks its sender.
     pub(super) is_blocking: bool,
 }
 
@@ -141,7 +141,7 @@ pub(super) type Attempt = (Timestamp, u64, Channel);
 
 /// A background pass that retries or discards the tasks that had failed when it began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Pass {
+pub(super) struct BulkResolution {
     pub(super) discard: bool,
     pub(super) began: Timestamp,
     /// The lowest key of [`Backlog::failed`] that it has not visited.
@@ -168,10 +168,10 @@ pub(super) struct Backlog {
     /// The number of tasks for each receiver.
     counts: BTreeMap<Uuid, u32>,
     pub(super) bytes: u64,
-    pub(super) pass: Option<Pass>,
+    pub(super) pass: Option<BulkResolution>,
     /// The inbox goes first until it has used as much fuel as the last waiting message did.
     pub(super) inbox_credit: u64,
-    /// For each kind of [`Wait`], the time by which its attempts are paid off.
+    /// For each kind of [`Wait`], the time at which the leaky bucket that paces its retries is empty.
     retries_paid_until_us: [u64; 2],
     /// The next check for memory, if a sweep has left out migrations for lack of it.
     pub(super) sweep_again_at: Option<Timestamp>,
@@ -214,23 +214,23 @@ impl Backlog {
         self.failed.insert(key, (task, error));
     }
 
-    fn first_of(&self, channel: Channel) -> Option<&BacklogTask> {
+    fn first_waiting(&self, channel: Channel) -> Option<&BacklogTask> {
         let mut all = self.waiting.range((channel, 0)..=(channel, u64::MAX));
         all.next().map(|(_, task)| task)
     }
 
     /// Queues a message. It runs at `at`, unless its channel is waiting already.
     pub(super) fn wait(&mut self, channel: Channel, task: BacklogTask, at: Timestamp) {
-        if self.first_of(channel).is_none() {
+        if self.first_waiting(channel).is_none() {
             self.attempts.insert((at, task.number, channel));
         }
         self.waiting.insert((channel, task.number), task);
     }
 
-    /// The channel's first message. End the attempt with [`Self::postpone`] or [`Self::advance`].
+    /// Returns the channel's first task. End the attempt with [`Self::postpone`] or [`Self::advance`].
     pub(super) fn begin(&mut self, attempt: Attempt) -> Option<BacklogTask> {
         self.attempts.remove(&attempt);
-        self.first_of(attempt.2).cloned()
+        self.first_waiting(attempt.2).cloned()
     }
 
     pub(super) fn postpone(&mut self, (_, number, channel): Attempt, at: Timestamp) {
@@ -241,7 +241,7 @@ impl Backlog {
     pub(super) fn advance(&mut self, channel: Channel, number: u64, now: Timestamp) {
         self.waiting.remove(&(channel, number));
         let next = self
-            .first_of(channel)
+            .first_waiting(channel)
             .map(|next| (now, next.number, channel));
         self.attempts.extend(next);
     }

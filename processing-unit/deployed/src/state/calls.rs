@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::entities::Entities;
 use super::registry::LogSource;
-use super::share::{Fuel, SHARE_USED};
+use super::share::{Fuel, SHARE_EXHAUSTED};
 use super::versions::{Versions, unknown_unit};
 use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
@@ -38,21 +38,21 @@ pub(super) struct Handler {
     access: Access,
 }
 
-pub(super) fn scope(versions: &Arc<Versions>, entities: &Entities, of: &Address) -> Scope {
+pub(super) fn scope(versions: &Arc<Versions>, entities: &Entities, address: &Address) -> Scope {
     let slot = || {
         entities
-            .slot(of.key)
+            .slot(address.key)
             .map(|slot| slot.live.clone())
             .unwrap_or_default()
     };
     Scope {
         migrator: Arc::clone(versions) as _,
-        slot: of.is_grouped().then(slot),
+        slot: address.is_grouped().then(slot),
     }
 }
 
-/// The key of an address with the wrong form would create a second entity with the same ID.
-pub(super) fn check_form(to: &Address, is_grouped: bool) -> Result<(), String> {
+/// Grouping changes the key, so an address with the wrong grouping would create a second entity with the same ID.
+pub(super) fn check_address_grouping(to: &Address, is_grouped: bool) -> Result<(), String> {
     match to.is_grouped() == is_grouped {
         true => Ok(()),
         false => Err(format!(
@@ -76,7 +76,7 @@ impl Handler {
         let (item, handler) = declared
             .handler(task.kind, task.name)
             .map_err(Outcome::Unknown)?;
-        check_form(task.to, declared.grouped).map_err(Outcome::Unknown)?;
+        check_address_grouping(task.to, declared.grouped).map_err(Outcome::Unknown)?;
         if task.kind.has_callers() {
             let code = || "forbidden".to_owned();
             let admitted = handler.admit(task.inputs.roles, &task.inputs.own_roles);
@@ -125,19 +125,19 @@ impl Units {
             allowance: CHAIN_MAX,
             timer: None,
         };
-        let called = self.with_unit(entry, &to.unit, |work| {
-            let (outcome, fuel) = match work.unit.commands.wait_ms(now) {
-                0 => work.run(task),
-                _ => (Outcome::Busy(SHARE_USED.to_owned()), Fuel::default()),
+        let called = self.with_unit(entry, &to.unit, |context| {
+            let (outcome, fuel) = match context.unit.commands.wait_ms(now) {
+                0 => context.run(task),
+                _ => (Outcome::Busy(SHARE_EXHAUSTED.to_owned()), Fuel::default()),
             };
-            work.entry.spend(fuel.total());
-            work.unit.commands.spend(
+            context.entry.spend(fuel.total());
+            context.unit.commands.spend(
                 now,
                 fuel.command_cost(),
-                work.unit.limits.call_share(),
+                context.unit.limits.call_share(),
                 busy_shares,
             );
-            let wait_ms = work.unit.commands.wait_ms(now);
+            let wait_ms = context.unit.commands.wait_ms(now);
             Called {
                 outcome,
                 fuel: fuel.total(),
@@ -201,7 +201,7 @@ impl UnitContext<'_> {
         (outcome, fuel)
     }
 
-    /// Brings an entity to the active shape, and begins to work on it. A migration is stored at once, unless it would grow the
+    /// Migrates an entity to the active shape, and opens a draft of it. A migration is stored at once, unless it would grow the
     /// entity while memory is full.
     pub(super) fn open(
         &mut self,

@@ -1,4 +1,4 @@
-//! One unit's totals and orderings in a partition. They follow from its entities, so snapshots do not store them.
+//! One unit's counters and indexes in a partition. They are derived from its entities, so snapshots do not store them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -7,38 +7,38 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use crate::ordering::push_owner;
-use crate::store::cell::{SHARED, UNINDEXED, head};
-use crate::store::{CellRef, Names, Totals};
+use crate::store::cell::{SHARED, UNINDEXED, abbreviated_key};
+use crate::store::{CellRef, EntityName, Totals};
 
 /// An entity's logical size beyond its names and cells: its places in the maps.
 const ENTITY_OVERHEAD_BYTES: u64 = 80;
 /// Below `LEVEL_LARGE_UNITS`: its logical size beyond its values and timers.
-const EARLIER_ENTITY_OVERHEAD_BYTES: u64 = 640;
+const LEGACY_ENTITY_OVERHEAD_BYTES: u64 = 640;
 /// A timer's place in the schedule.
 const SCHEDULE_BYTES: u64 = 80;
 /// Entities are ranked in steps of this size, so that most calls and all small entities leave the ranking alone.
 const SIZE_STEP_BYTES: u64 = 16 << 10;
 
 /// An entity's part of its unit's budget.
-pub(super) const fn footprint(names: Names<'_>, totals: &Totals) -> u64 {
+pub(super) const fn footprint(names: EntityName<'_>, totals: &Totals) -> u64 {
     let schedule = SCHEDULE_BYTES * (totals.timers + totals.failed_timers);
     ENTITY_OVERHEAD_BYTES + names.bytes() + totals.bytes() + totals.shared_bytes + schedule
 }
 
 /// The progress of an entity towards the active version.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Stage {
+pub(super) struct UpgradeStage {
     pub(super) entity: String,
     /// The entity's shape, then those of its unconverted rows.
     pub(super) shapes: Vec<u32>,
     pub(super) generation: u32,
 }
 
-/// An entry of an index over all entities, after its [`head`].
+/// An entry of an index over all entities, preceded by its [`abbreviated_key`].
 type SharedEntry = (u128, Box<[u8]>);
 
 pub(super) fn shared_entry(bytes: &[u8]) -> SharedEntry {
-    (head(bytes), bytes.into())
+    (abbreviated_key(bytes), bytes.into())
 }
 
 fn shapes(totals: &Totals) -> impl Iterator<Item = u32> {
@@ -46,7 +46,7 @@ fn shapes(totals: &Totals) -> impl Iterator<Item = u32> {
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Census {
+pub(super) struct UnitSummary {
     keys: BTreeSet<Uuid>,
     data_bytes: u64,
     /// Includes the remains of deleted entities.
@@ -59,7 +59,7 @@ pub(super) struct Census {
     /// The entities by their size, in whole multiples of [`SIZE_STEP_BYTES`] from 1.
     pub(super) by_size: BTreeSet<(u64, Uuid)>,
     /// The number of entities at each stage.
-    stages: BTreeMap<Stage, u64>,
+    stages: BTreeMap<UpgradeStage, u64>,
     /// The number of rows whose shape is not their entity's.
     pub(super) unconverted: u64,
     /// By index number: the entries (`false`) and the skipped rows (`true`). Includes those of remains, as does `shared`.
@@ -71,7 +71,7 @@ pub(super) struct Census {
     pub(super) deleted_rows: u64,
 }
 
-impl Census {
+impl UnitSummary {
     pub(super) fn len(&self) -> u64 {
         self.keys.len() as u64
     }
@@ -84,7 +84,7 @@ impl Census {
     pub(super) fn bytes(&self, has_large_units: bool) -> u64 {
         match has_large_units {
             true => self.footprint,
-            false => self.data_bytes + EARLIER_ENTITY_OVERHEAD_BYTES * self.len(),
+            false => self.data_bytes + LEGACY_ENTITY_OVERHEAD_BYTES * self.len(),
         }
     }
 
@@ -104,7 +104,7 @@ impl Census {
         })
     }
 
-    pub(super) fn count_entities(&self, is_counted: impl Fn(&Stage) -> bool) -> u64 {
+    pub(super) fn count_entities(&self, is_counted: impl Fn(&UpgradeStage) -> bool) -> u64 {
         let stages = self.stages.iter().filter(|(stage, _)| is_counted(stage));
         stages.map(|(_, count)| count).sum()
     }
@@ -116,7 +116,7 @@ impl Census {
             .any(|stage| stage.entity == entity && stage.generation < number)
     }
 
-    /// Follows the index entries among the added and removed cells of the entity `id`.
+    /// Updates `entries` and `shared` from the added and removed cells of the entity `id`.
     pub(super) fn track_entries<'a>(
         &mut self,
         id: &str,
@@ -146,17 +146,17 @@ impl Census {
         }
     }
 
-    pub(super) fn replace_remains(&mut self, names: Names<'_>, totals: [Option<&Totals>; 2]) {
+    pub(super) fn update_deleted_totals(&mut self, names: EntityName<'_>, totals: [Option<&Totals>; 2]) {
         let [before, after] = totals
             .map(|totals| totals.map_or((0, 0), |totals| (footprint(names, totals), totals.rows)));
         self.footprint = self.footprint + after.0 - before.0;
         self.deleted_rows = self.deleted_rows + after.1 - before.1;
     }
 
-    pub(super) fn replace(
+    pub(super) fn update_totals(
         &mut self,
         key: Uuid,
-        names: Names<'_>,
+        names: EntityName<'_>,
         [before, after]: [Option<&Totals>; 2],
     ) {
         let total = |field: &dyn Fn(&Totals) -> u64, total: &mut u64| {
@@ -195,7 +195,7 @@ impl Census {
             (_, Some(_)) => self.keys.insert(key),
             (_, None) => self.keys.remove(&key),
         };
-        let stage = |totals: &Totals| Stage {
+        let stage = |totals: &Totals| UpgradeStage {
             entity: names.entity.to_owned(),
             shapes: shapes(totals).collect(),
             generation: totals.generation,

@@ -6,7 +6,7 @@ use grid_core::Timestamp;
 
 use super::calls::Task;
 use super::census::footprint;
-use super::entities::record;
+use super::entities::row_record;
 use super::quotas::{MESSAGES_FULL, in_flight_max};
 use super::share::ROW_FUEL;
 use super::{Entry, UnitContext};
@@ -22,7 +22,7 @@ use crate::messages::{
 use crate::names::Address;
 use crate::runtime::Effects;
 use crate::store::cell::RowRef;
-use crate::store::{Draft, Entity, Names, Patch, Timer, Totals};
+use crate::store::{Draft, Entity, EntityName, Patch, Timer, Totals};
 
 /// The deleted entities with one ID that may wait to be freed. Each write to their successor visits all of them.
 const REMAINS_MAX: usize = 8;
@@ -40,7 +40,7 @@ fn size_text(bytes: u64) -> String {
     }
 }
 
-/// Whether a timer for `at` belongs to the chain of the call that sets it. A time in the past does not: that is a steady timer
+/// Whether a timer for `at` belongs to the chain of the call that sets it. A time in the past does not: that is a periodic timer
 /// which catches up after an outage.
 fn continues_chain(entry: &dyn Entry, at: Timestamp) -> bool {
     match entry.has_containment() {
@@ -74,7 +74,7 @@ impl UnitContext<'_> {
                     ..row
                 };
                 self.entry
-                    .emit(Change::Stored(record(patch.address.clone(), row, exists)));
+                    .emit(Change::Stored(row_record(patch.address.clone(), row, exists)));
                 count += 1;
             }
         }
@@ -101,14 +101,14 @@ impl UnitContext<'_> {
     pub(super) fn store_migrated(&mut self, patch: Patch) -> u64 {
         let key = patch.address.key;
         // The sweep has left the rows alone if the state's migration was failing then.
-        let is_passed = self.unit.sweep.is_none_or(|sweep| sweep.after >= Some(key))
+        let sweep_has_passed = self.unit.sweep.is_none_or(|sweep| sweep.after >= Some(key))
             || self
                 .unit
                 .maintenance
                 .phase
                 .as_ref()
-                .is_some_and(|(of, _)| *of == key);
-        if is_passed && !patch.totals.unconverted.is_empty() {
+                .is_some_and(|(entity, _)| *entity == key);
+        if sweep_has_passed && !patch.totals.unconverted.is_empty() {
             self.unit.backlog.sweep_again_at = Some(self.entry.now());
         }
         let rows =
@@ -259,8 +259,8 @@ impl UnitContext<'_> {
         &self,
         drafts: impl Iterator<Item = &'a Draft>,
     ) -> Result<(), Outcome> {
-        let (is_large, limits) = (self.entry.has_large_units(), &self.unit.limits);
-        let entity_max = if is_large {
+        let (has_large_units, limits) = (self.entry.has_large_units(), &self.unit.limits);
+        let entity_max = if has_large_units {
             limits.entity_bytes()
         } else {
             ENTITY_BYTES_MAX
@@ -282,8 +282,8 @@ impl UnitContext<'_> {
                     "earlier entities with this ID are still being deleted".to_owned(),
                 ));
             }
-            let size = |totals: &Totals| match is_large && totals.data_bytes > 0 {
-                true => footprint(Names::of(address), totals),
+            let size = |totals: &Totals| match has_large_units && totals.data_bytes > 0 {
+                true => footprint(EntityName::of(address), totals),
                 false => totals.data_bytes,
             };
             // An entity that ends up empty loses its place in the listing too.
@@ -299,7 +299,7 @@ impl UnitContext<'_> {
             return Err(Outcome::Busy(MEMORY_FULL.to_owned()));
         }
         let advice = |applies: bool| {
-            if is_large && applies {
+            if has_large_units && applies {
                 ", or raise the limit with `grid unit limits`"
             } else {
                 ""
@@ -313,7 +313,7 @@ impl UnitContext<'_> {
             )));
         }
         if growth > 0
-            && self.entities.census(self.name).bytes(is_large) + growth > limits.unit_bytes()
+            && self.entities.summary(self.name).bytes(has_large_units) + growth > limits.unit_bytes()
         {
             return Err(over_limit(format!(
                 "the unit's entities in this partition would exceed {}: delete some{}",

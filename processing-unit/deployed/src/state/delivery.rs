@@ -37,9 +37,9 @@ impl Units {
         webhook: &Webhook,
         result: WebhookResult<'_>,
     ) {
-        self.with_unit(entry, &webhook.from.unit, |work| {
-            if webhook.epoch >= work.unit.first_epoch {
-                work.finish_webhook(webhook, result);
+        self.with_unit(entry, &webhook.from.unit, |context| {
+            if webhook.epoch >= context.unit.first_epoch {
+                context.finish_webhook(webhook, result);
             }
         });
         self.schedule();
@@ -47,7 +47,7 @@ impl Units {
 }
 
 impl UnitContext<'_> {
-    /// Whether the unit that has sent something in `epoch` is removed.
+    /// Whether the unit was removed after it sent a message in `epoch`.
     fn is_removed(&self, epoch: u64) -> bool {
         epoch < self.unit.first_epoch
             || (self.unit.epoch > 0 && self.unit.versions.active().is_none())
@@ -67,7 +67,7 @@ impl UnitContext<'_> {
         {
             self.divert_inbox(Some(to));
         }
-        let task = self.admit_as(Payload::Request(received.clone(), terms), &received);
+        let task = self.admit_payload(Payload::Request(received.clone(), terms), &received);
         self.unit
             .backlog
             .wait(received.channel(), task, self.entry.now());
@@ -87,11 +87,11 @@ impl UnitContext<'_> {
         }
     }
 
-    /// Moves the messages for suspended entities, for those with a backlog, and for `also` from the inbox to the backlog.
-    fn divert_inbox(&mut self, also: Option<Uuid>) {
+    /// Moves the messages for suspended entities, for those with a backlog, and for `receiver` from the inbox to the backlog.
+    fn divert_inbox(&mut self, receiver: Option<Uuid>) {
         for received in std::mem::take(&mut self.unit.inbox) {
             let to = received.message.to.key;
-            match also == Some(to)
+            match receiver == Some(to)
                 || self.unit.backlog.has_tasks_for(to)
                 || self.suspended.contains(&to)
             {
@@ -107,7 +107,7 @@ impl UnitContext<'_> {
     }
 
     /// Moves the messages that failed below `LEVEL_FAULT_ISOLATION` to the backlog, which numbers them from 1.
-    pub(super) fn adopt_failed(&mut self) {
+    pub(super) fn move_legacy_failures_to_backlog(&mut self) {
         for received in std::mem::take(&mut self.unit.failed) {
             let task = self.admit_to_backlog(&received);
             self.unit.backlog.fail(task, TaskError::unrecorded());
@@ -116,10 +116,10 @@ impl UnitContext<'_> {
     }
 
     fn admit_to_backlog(&mut self, received: &Received) -> BacklogTask {
-        self.admit_as(Payload::Message(received.clone()), received)
+        self.admit_payload(Payload::Message(received.clone()), received)
     }
 
-    fn admit_as(&mut self, payload: Payload, received: &Received) -> BacklogTask {
+    fn admit_payload(&mut self, payload: Payload, received: &Received) -> BacklogTask {
         let task = self
             .unit
             .backlog
@@ -285,12 +285,12 @@ impl UnitContext<'_> {
         Some(fuel)
     }
 
-    /// Retries or discards a failed task. `is_pass` is false if an operator has named the task.
+    /// Retries or discards a failed task. `is_bulk` is false if an operator has named the task.
     pub(super) fn resolve_task(
         &mut self,
         key: (Uuid, u64),
         resolution: &Resolution,
-        is_pass: bool,
+        is_bulk: bool,
     ) -> Option<()> {
         let (mut failed, error) = self.unit.backlog.failed.remove(&key)?;
         let Resolution::Retry(input) = resolution else {
@@ -310,7 +310,7 @@ impl UnitContext<'_> {
             }
             self.unit.backlog.bytes += failed.payload.bytes();
         }
-        if let Err(reason) = retried.and_then(|()| self.retry(failed.clone(), is_pass)) {
+        if let Err(reason) = retried.and_then(|()| self.retry(failed.clone(), is_bulk)) {
             let error = match &failed.payload {
                 Payload::Service(request) => TaskError::new(now, &request.failure(reason)),
                 _ => TaskError::new(now, reason),
@@ -321,7 +321,7 @@ impl UnitContext<'_> {
     }
 
     /// Returns the reason if the task remains a failed one.
-    fn retry(&mut self, mut task: BacklogTask, is_pass: bool) -> Result<(), &'static str> {
+    fn retry(&mut self, mut task: BacklogTask, is_bulk: bool) -> Result<(), &'static str> {
         let now = self.entry.now();
         let channel = match &mut task.payload {
             Payload::Message(received) | Payload::Request(received, _) => {
@@ -350,7 +350,7 @@ impl UnitContext<'_> {
             Payload::Service(request) => {
                 let at = match now.millis_since(request.at) > RETRY_PERIOD_MS {
                     _ if !self.entry.may_enqueue() => return Err(OUTBOX_FULL),
-                    true if is_pass => return Err(KEY_EXPIRED),
+                    true if is_bulk => return Err(KEY_EXPIRED),
                     true => now,
                     false => request.at,
                 };

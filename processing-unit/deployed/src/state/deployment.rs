@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::backlog::Backlog;
-use super::registry::{Purpose, Sweep, Unit};
+use super::registry::{SweepPurpose, Sweep, Unit};
 use super::requests::Requests;
 use super::versions::Versions;
 use super::{Entry, UnitContext, Units};
@@ -53,7 +53,7 @@ struct Pending {
 }
 
 impl Pending {
-    /// The partitions whose answers are due.
+    /// The partitions that have not acknowledged the current step.
     fn waits_for(&self) -> Vec<usize> {
         match self.staged < self.homes.len() {
             true => vec![self.staged],
@@ -159,7 +159,7 @@ impl Units {
             staged: 0,
             activated,
         });
-        self.with_unit(entry, &name, |work| work.repeat_step());
+        self.with_unit(entry, &name, |context| context.send_current_step());
         Reply::Started { epoch }
     }
 
@@ -257,15 +257,15 @@ impl Units {
         (coordinator, home): (Uuid, Uuid),
         change: (&str, u64),
     ) {
-        let is_removing = self.with_unit(entry, change.0, |work| {
-            if let Some((_, action)) = work.unit.staged.take_if(|(epoch, _)| *epoch == change.1) {
-                work.unit.epoch = change.1;
-                work.switch_version(action, (coordinator, home));
+        let is_removing = self.with_unit(entry, change.0, |context| {
+            if let Some((_, action)) = context.unit.staged.take_if(|(epoch, _)| *epoch == change.1) {
+                context.unit.epoch = change.1;
+                context.switch_version(action, (coordinator, home));
             }
             matches!(
-                work.unit.sweep,
+                context.unit.sweep,
                 Some(Sweep {
-                    purpose: Purpose::Remove { .. },
+                    purpose: SweepPurpose::Remove { .. },
                     ..
                 })
             )
@@ -280,11 +280,11 @@ impl Units {
     pub(super) fn finish_removal(&mut self, entry: &mut dyn Entry, name: &str) {
         if let Some(unit) = self.registry.units.get_mut(name)
             && let Some(Sweep {
-                purpose: Purpose::Remove { coordinator },
+                purpose: SweepPurpose::Remove { coordinator },
                 ..
             }) = unit.sweep
             && let Some(home) = self.registry.home
-            && self.entities.census(name).is_empty()
+            && self.entities.summary(name).is_empty()
             && self.spaces.table(name).is_none_or(Table::is_gone)
         {
             send(
@@ -306,7 +306,7 @@ impl Units {
         from: Uuid,
         (name, epoch): (&str, u64),
     ) {
-        let done = self.with_unit(entry, name, |work| work.complete(from, epoch));
+        let done = self.with_unit(entry, name, |context| context.complete(from, epoch));
         if done
             .flatten()
             .is_some_and(|action| action == Action::Remove)
@@ -317,8 +317,8 @@ impl Units {
 }
 
 impl UnitContext<'_> {
-    /// In the coordinator: sends the messages whose answers are due.
-    pub(super) fn repeat_step(&mut self) {
+    /// In the coordinator: sends the current step to the partitions that have not acknowledged it.
+    pub(super) fn send_current_step(&mut self) {
         let Some(pending) = self
             .unit
             .coordination
@@ -347,7 +347,7 @@ impl UnitContext<'_> {
             && pending.homes.get(pending.staged) == Some(&from)
         {
             pending.staged += 1;
-            self.repeat_step();
+            self.send_current_step();
         }
     }
 
@@ -367,7 +367,7 @@ impl UnitContext<'_> {
                 unit.failed.clear();
                 unit.backlog = Backlog::default();
                 unit.requests = Requests::default();
-                unit.reset_sweep(Some(Purpose::Remove { coordinator }));
+                unit.reset_sweep(Some(SweepPurpose::Remove { coordinator }));
             }
             Action::Limit(limits) => {
                 unit.limits = limits;
@@ -380,7 +380,7 @@ impl UnitContext<'_> {
             unit.versions_mut().update_catalog();
         }
         unit.versions_mut()
-            .prune(self.entities.census(self.name).shapes());
+            .prune(self.entities.summary(self.name).shapes());
         let space = unit.versions.space().map(Arc::as_ref);
         self.spaces.adopt(self.name, space);
         let watchers_now = watchers(&unit.versions);

@@ -10,16 +10,16 @@ use grid_core::{Slot, SlotMap};
 use imbl::OrdMap;
 use uuid::Uuid;
 
-use super::census::{Census, footprint};
+use super::census::{UnitSummary, footprint};
 use crate::json::Json;
 use crate::messages::Row;
 use crate::names::Address;
 pub(super) use crate::store::TaskError;
 use crate::store::cell::{self, RowRef};
-use crate::store::{Draft, Entity, Names, Patch, Totals};
+use crate::store::{Draft, Entity, EntityName, Patch, Totals};
 
 /// The change event or record of a row.
-pub(super) fn record(of: Address, row: RowRef<'_>, exists: bool) -> Row {
+pub(super) fn row_record(of: Address, row: RowRef<'_>, exists: bool) -> Row {
     Row {
         of,
         key: row.key.to_owned(),
@@ -46,13 +46,13 @@ impl SlotEntities {
     }
 }
 
-/// Invariant: `censuses` follows from `slots`.
+/// Invariant: `summaries` is derived from `slots`.
 #[derive(Debug, Default)]
 pub(super) struct Entities {
     slots: SlotMap<SlotEntities>,
-    censuses: BTreeMap<String, Census>,
+    summaries: BTreeMap<String, UnitSummary>,
     /// For a unit without entities.
-    empty: Census,
+    empty: UnitSummary,
 }
 
 impl Entities {
@@ -73,19 +73,19 @@ impl Entities {
         found.map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn census(&self, unit: &str) -> &Census {
-        self.censuses.get(unit).unwrap_or(&self.empty)
+    pub(super) fn summary(&self, unit: &str) -> &UnitSummary {
+        self.summaries.get(unit).unwrap_or(&self.empty)
     }
 
-    /// Follow it with [`Self::drop_empty`] after removing anything.
-    fn parts(&mut self, unit: &str, key: Uuid) -> (&mut SlotEntities, &mut Census) {
-        if !self.censuses.contains_key(unit) {
-            self.censuses.insert(unit.to_owned(), Census::default());
+    /// Creates both if they are missing. Call [`Self::drop_empty`] after removing anything.
+    fn slot_and_summary_mut(&mut self, unit: &str, key: Uuid) -> (&mut SlotEntities, &mut UnitSummary) {
+        if !self.summaries.contains_key(unit) {
+            self.summaries.insert(unit.to_owned(), UnitSummary::default());
         }
         let slot = self.slots.get_mut(Slot::of(key));
         (
             slot,
-            self.censuses.get_mut(unit).expect("it was just inserted"),
+            self.summaries.get_mut(unit).expect("it was just inserted"),
         )
     }
 
@@ -96,8 +96,8 @@ impl Entities {
         {
             self.slots.clear(Slot::of(key));
         }
-        if self.census(unit).is_empty() {
-            self.censuses.remove(unit);
+        if self.summary(unit).is_empty() {
+            self.summaries.remove(unit);
         }
     }
 
@@ -114,8 +114,8 @@ impl Entities {
                     .for_each(|(cell, _)| draft.remove(cell.key()));
             });
         }
-        let (slot, census) = self.parts(&patch.address.unit, key);
-        census.track_entries(&patch.address.id, patch.changes());
+        let (slot, summary) = self.slot_and_summary_mut(&patch.address.unit, key);
+        summary.track_entries(&patch.address.id, patch.changes());
         let stored = slot.live.get_mut(&key);
         let before = stored.as_deref().map(Entity::totals);
         match stored {
@@ -123,8 +123,8 @@ impl Entities {
             None => drop(slot.live.insert(key, patch.create())),
         }
         if before.as_ref() != Some(&patch.totals) {
-            let names = Names::of(&patch.address);
-            census.replace(key, names, [before.as_ref(), Some(&patch.totals)]);
+            let names = EntityName::of(&patch.address);
+            summary.update_totals(key, names, [before.as_ref(), Some(&patch.totals)]);
             slot.bytes += footprint(names, &patch.totals);
             slot.bytes -= before.map_or(0, |totals| footprint(names, &totals));
         }
@@ -134,18 +134,18 @@ impl Entities {
     pub(super) fn delete(&mut self, key: Uuid) -> Option<usize> {
         let entity = self.get(key)?.clone();
         let (names, totals) = (entity.names(), entity.totals());
-        let (slot, census) = self.parts(names.unit, key);
+        let (slot, summary) = self.slot_and_summary_mut(names.unit, key);
         slot.live.remove(&key);
         slot.bytes -= footprint(names, &totals);
-        census.replace(key, names, [Some(&totals), None]);
+        summary.update_totals(key, names, [Some(&totals), None]);
         self.add_remains(key, entity);
         Some(self.remains(key).len() - 1)
     }
 
     fn add_remains(&mut self, key: Uuid, entity: Entity) {
-        let (slot, census) = self.parts(entity.names().unit, key);
-        census.replace_remains(entity.names(), [None, Some(&entity.totals())]);
-        census.deleted.insert(key);
+        let (slot, summary) = self.slot_and_summary_mut(entity.names().unit, key);
+        summary.update_deleted_totals(entity.names(), [None, Some(&entity.totals())]);
+        summary.deleted.insert(key);
         slot.remains.entry(key).or_default().push(entity);
     }
 
@@ -161,18 +161,18 @@ impl Entities {
         let mut draft = Draft::new(entity.address(key), Some(entity), before.shape, None);
         remove(entity, &mut draft);
         let mut patch = draft.finish();
-        let (slot, census) = self.parts(&patch.address.unit, key);
+        let (slot, summary) = self.slot_and_summary_mut(&patch.address.unit, key);
         let all = slot.remains.get_mut(&key)?;
-        census.track_entries(&patch.address.id, patch.changes());
+        summary.track_entries(&patch.address.id, patch.changes());
         patch.apply(&mut all[position]);
         let after = (all[position].cell_count() > 0).then_some(&patch.totals);
-        census.replace_remains(Names::of(&patch.address), [Some(&before), after]);
+        summary.update_deleted_totals(EntityName::of(&patch.address), [Some(&before), after]);
         if after.is_none() {
             all.remove(position);
         }
         if all.is_empty() {
             slot.remains.remove(&key);
-            census.deleted.remove(&key);
+            summary.deleted.remove(&key);
             self.drop_empty(&patch.address.unit, key);
         }
         Some(())
@@ -183,15 +183,15 @@ impl Entities {
         for (key, entity) in live.iter().chain(&remains) {
             let entries = entity.cells(cell::ENTRIES).map(|cell| (cell, true));
             let names = entity.names();
-            self.parts(names.unit, *key)
+            self.slot_and_summary_mut(names.unit, *key)
                 .1
                 .track_entries(names.id, entries);
         }
         for (key, entity) in &live {
             let (names, totals) = (entity.names(), entity.totals());
-            let (slot, census) = self.parts(names.unit, *key);
+            let (slot, summary) = self.slot_and_summary_mut(names.unit, *key);
             slot.bytes += footprint(names, &totals);
-            census.replace(*key, names, [None, Some(&totals)]);
+            summary.update_totals(*key, names, [None, Some(&totals)]);
         }
         // Sorted input fills the map's nodes completely.
         live.sort_by_key(|(key, _)| *key);
@@ -242,7 +242,7 @@ impl Entities {
                 return Err(format!("slot {} has a wrong size", number.number()));
             }
         }
-        match recounted.censuses == self.censuses {
+        match recounted.summaries == self.summaries {
             true => Ok(()),
             false => Err("the totals of the deployed units differ from their entities".to_owned()),
         }

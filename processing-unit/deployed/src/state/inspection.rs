@@ -27,11 +27,11 @@ pub(super) fn describe_payload(number: u64, payload: &Payload, error: &TaskError
     }
 }
 
-pub(super) fn describe_timer(of: &Address, id: &TimerId, timer: &Timer) -> FailedTask {
+pub(super) fn describe_timer(address: &Address, id: &TimerId, timer: &Timer) -> FailedTask {
     let error = timer.error.clone().unwrap_or_else(TaskError::unrecorded);
     FailedTask {
-        entity: of.local_name(),
-        key: of.key,
+        entity: address.local_name(),
+        key: address.key,
         task: TaskId::Timer(id.clone()),
         kind: Kind::Timer,
         name: id.0.clone(),
@@ -42,7 +42,7 @@ pub(super) fn describe_timer(of: &Address, id: &TimerId, timer: &Timer) -> Faile
     }
 }
 
-fn summary(key: Uuid, entity: &Entity) -> EntitySummary {
+fn entity_summary(key: Uuid, entity: &Entity) -> EntitySummary {
     let totals = entity.totals();
     EntitySummary {
         entity: entity.address(key).local_name(),
@@ -66,10 +66,10 @@ impl Units {
     pub(super) fn list_entities(&self, unit: &str, after: Option<Uuid>) -> Vec<EntitySummary> {
         let keys = self
             .entities
-            .census(unit)
+            .summary(unit)
             .keys_after(after)
             .take(PAGE_ITEMS_MAX);
-        keys.filter_map(|key| Some(summary(key, self.entities.get(key)?)))
+        keys.filter_map(|key| Some(entity_summary(key, self.entities.get(key)?)))
             .collect()
     }
 
@@ -99,7 +99,7 @@ impl Units {
             cell::TIMERS.1,
         ));
         let mut page = EntityDetails {
-            summary: summary(key, entity),
+            summary: entity_summary(key, entity),
             values: Default::default(),
             timers: Vec::new(),
             next: None,
@@ -150,17 +150,17 @@ impl Units {
             .map(|(_, (task, error))| describe_payload(task.number, &task.payload, error))
             .collect();
         // The unit's next step moves these to the backlog, under the same numbers.
-        let earlier = (1..).zip(&unit.failed).map(|(number, received)| {
+        let legacy = (1..).zip(&unit.failed).map(|(number, received)| {
             describe_payload(
                 number,
                 &Payload::Message(received.clone()),
                 &TaskError::unrecorded(),
             )
         });
-        tasks.extend(earlier.filter(is_wanted));
+        tasks.extend(legacy.filter(is_wanted));
         let keys = self
             .entities
-            .census(name)
+            .summary(name)
             .with_failed_timers
             .range(first.0..);
         let entities = keys.filter_map(|key| Some((*key, self.entities.get(*key)?)));

@@ -51,20 +51,20 @@ impl CapturedPage {
             .indexes(&find.entity)
             .and_then(|indexes| indexes.named(&item.name));
         let index = index.ok_or_else(|| unknown_unit(&find.unit))?;
-        let census = entities.census(&find.unit);
-        if census.is_filling(&find.entity, index.number) {
+        let summary = entities.summary(&find.unit);
+        if summary.is_filling(&find.entity, index.number) {
             return Err(Outcome::Busy(index.unfilled()));
         }
         let number = index.number.to_be_bytes();
         let [start, end] = [bounds.start, bounds.end].map(|bound| [&number, &bound[..]].concat());
         let mut entries = cell::directed(
-            census
+            summary
                 .shared
                 .range(shared_entry(&start)..shared_entry(&end)),
             find.range.reverse,
         );
         let count = find.range.limit as usize
-            + if census.deleted.is_empty() {
+            + if summary.deleted.is_empty() {
                 0
             } else {
                 SKIPPED_MAX

@@ -19,7 +19,7 @@ const WHOLE_BYTES_MAX: u64 = 2 * ENTITY_BYTES_MAX;
 const CONVERSION_FUEL: u64 = 300;
 
 /// A failed migration, and whether it has failed because it could not see the rows.
-type Stopped = (Failure, bool);
+type MigrationError = (Failure, bool);
 
 fn reason(outcome: Outcome) -> String {
     match outcome {
@@ -32,7 +32,7 @@ fn reason(outcome: Outcome) -> String {
 fn rewrite_rows(
     draft: &mut Draft,
     mut convert: impl FnMut(&Draft, RowRef<'_>) -> Result<Option<Json>, Failure>,
-) -> Result<(), Stopped> {
+) -> Result<(), MigrationError> {
     let before = draft.clone();
     for row in before
         .cells(cell::ROWS, false)
@@ -104,7 +104,7 @@ impl Step {
         access: Access,
         (now, entropy): Seed,
         cost: &mut Cost,
-    ) -> Result<Draft, Stopped> {
+    ) -> Result<Draft, MigrationError> {
         let bytes = draft.totals().data_bytes;
         let (visible, bytes_max) = match access {
             Access::Small => (bytes, WHOLE_BYTES_MAX),
@@ -155,7 +155,7 @@ struct Migration<'a> {
 }
 
 impl Migration<'_> {
-    fn of_state(&self, mut draft: Draft, cost: &mut Cost) -> Result<Draft, Stopped> {
+    fn migrate_state(&self, mut draft: Draft, cost: &mut Cost) -> Result<Draft, MigrationError> {
         for step in self.steps.iter().filter(|step| !step.is_row_wise()) {
             draft = step.run(draft, Access::StateOnly, self.seed, cost)?;
         }
@@ -165,7 +165,7 @@ impl Migration<'_> {
         Ok(draft)
     }
 
-    fn of_whole(&self, mut draft: Draft, cost: &mut Cost) -> Result<Draft, Stopped> {
+    fn migrate_whole(&self, mut draft: Draft, cost: &mut Cost) -> Result<Draft, MigrationError> {
         // Row migrations that run at once get the limits of a migration of the whole entity.
         let fuel_max =
             cost.fuel + MIGRATION_FUEL_PER_BYTE * WHOLE_BYTES_MAX * self.steps.len() as u64;
@@ -227,10 +227,10 @@ impl Versions {
             seed,
         };
         let result = match is_whole {
-            true => migration.of_whole(draft, cost),
-            false => match migration.of_state(draft.clone(), cost) {
+            true => migration.migrate_whole(draft, cost),
+            false => match migration.migrate_state(draft.clone(), cost) {
                 // One of several steps needs the rows, so the others cannot leave them for later.
-                Err((_, true)) if may_be_whole => migration.of_whole(draft, cost),
+                Err((_, true)) if may_be_whole => migration.migrate_whole(draft, cost),
                 result => result,
             },
         };

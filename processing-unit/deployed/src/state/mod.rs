@@ -4,7 +4,7 @@
 //!   Units ─┬─ Registry (in the home slot) ── Unit ─┬─ Versions: modules, and the shapes of stored state
 //!          │                                       └─ shares, inbox, backlog, quotas, logs
 //!          ├─ Spaces: the entries of the units that have no module
-//!          └─ Entities (in their own slots): rows, timers and index entries, with a Census for each unit
+//!          └─ Entities (in their own slots): rows, timers and index entries, with a UnitSummary for each unit
 //! ```
 //!
 //! Invariants: a handler's effects are committed together or not at all; a state or row is migrated before any handler sees it; a
@@ -110,10 +110,10 @@ impl Units {
             Command::Space(command) => Reply::Space(self.call_space(entry, &command)),
             Command::Change(request) => self.begin_change(entry, *request),
             Command::Failed { unit, discard, .. } => {
-                let found = self.with_unit(entry, &unit, |work| {
-                    work.repeat_step();
-                    work.unit.quotas.reset_messages();
-                    work.resolve_failed(discard)
+                let found = self.with_unit(entry, &unit, |context| {
+                    context.send_current_step();
+                    context.unit.quotas.reset_messages();
+                    context.resolve_failed(discard)
                 });
                 Reply::Found(found.unwrap_or(0))
             }
@@ -123,11 +123,11 @@ impl Units {
                 resolution,
                 ..
             } => {
-                let found = self.with_unit(entry, &unit, |work| work.resolve(&tasks, &resolution));
+                let found = self.with_unit(entry, &unit, |context| context.resolve(&tasks, &resolution));
                 Reply::Found(found.unwrap_or(0))
             }
             Command::Edit { to, edit, by } => {
-                match self.with_unit(entry, &to.unit, |work| work.edit(&to, edit, by)) {
+                match self.with_unit(entry, &to.unit, |context| context.edit(&to, edit, by)) {
                     Some(Ok(())) => Reply::Found(1),
                     Some(Err(reason)) => Reply::Refused(reason),
                     None => Reply::Refused(versions::unknown_unit(&to.unit).error_text()),
@@ -149,23 +149,23 @@ impl Units {
             NoticeBody::Stage(action) => self.stage(entry, (from, to), (&unit, epoch), action),
             NoticeBody::Activate => self.activate(entry, (from, to), (&unit, epoch)),
             NoticeBody::Staged => {
-                self.with_unit(entry, &unit, |work| work.note_staged(from, epoch));
+                self.with_unit(entry, &unit, |context| context.note_staged(from, epoch));
             }
             NoticeBody::Activated => self.note_activated(entry, from, (&unit, epoch)),
             NoticeBody::Message(message) => {
-                self.with_unit(entry, &unit, |work| work.receive(epoch, message));
+                self.with_unit(entry, &unit, |context| context.receive(epoch, message));
             }
             NoticeBody::Request(message, terms) => {
-                self.with_unit(entry, &unit, |work| {
-                    work.receive_request(epoch, message, terms)
+                self.with_unit(entry, &unit, |context| {
+                    context.receive_request(epoch, message, terms)
                 });
             }
             NoticeBody::Answer(id, response) => {
-                self.with_unit(entry, &unit, |work| work.receive_answer(id, &response));
+                self.with_unit(entry, &unit, |context| context.receive_answer(id, &response));
             }
             NoticeBody::Handled | NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => {
-                self.with_unit(entry, &unit, |work| {
-                    work.unit.note_receipt(from, epoch, body)
+                self.with_unit(entry, &unit, |context| {
+                    context.unit.apply_acknowledgement(from, epoch, body)
                 });
             }
         }
@@ -176,12 +176,12 @@ impl Units {
         }
     }
 
-    /// Runs `work` on a unit, if the partition knows it.
+    /// Runs `operation` on a unit, if the partition knows it.
     fn with_unit<T>(
         &mut self,
         entry: &mut dyn Entry,
         name: &str,
-        work: impl FnOnce(&mut UnitContext<'_>) -> T,
+        operation: impl FnOnce(&mut UnitContext<'_>) -> T,
     ) -> Option<T> {
         let unit = Arc::make_mut(self.registry.units.get_mut(name)?);
         if unit.versions.catalog.is_none() && entry.has_large_units() {
@@ -196,9 +196,9 @@ impl Units {
             suspended: &self.suspended,
         };
         if !current.unit.failed.is_empty() && current.entry.has_containment() {
-            current.adopt_failed();
+            current.move_legacy_failures_to_backlog();
         }
-        Some(work(&mut current))
+        Some(operation(&mut current))
     }
 
     /// Checks the derived totals against the entities.

@@ -7,10 +7,10 @@ use grid_core::{Slot, SlowAnswer, Timestamp};
 
 use super::Units;
 use super::calls::{Handler, Task, scope};
-use super::census::Census;
+use super::census::UnitSummary;
 use super::listing::CapturedPage;
 use super::registry::{LogSource, Logs, Unit};
-use super::share::{SHARE_USED, Share};
+use super::share::{SHARE_EXHAUSTED, Share};
 use super::versions::unknown_unit;
 use crate::find::{Find, Found};
 use crate::interface::Kind;
@@ -26,7 +26,7 @@ use crate::store::{Cost, Entity, Scope};
 /// A longer wait can only come from a gateway whose clock is ahead, and resets the share.
 const WAIT_MS_MAX: u64 = 10_000;
 
-/// A replica's own share and log lines for one unit's queries, which are not in the log.
+/// A replica's own share and log lines for one unit's queries, which bypass the Raft log.
 #[derive(Debug, Default)]
 pub(super) struct LocalState(Mutex<(Share, Logs)>);
 
@@ -69,7 +69,7 @@ impl CapturedQuery {
         let now = inputs.now;
         if let wait_ms @ 1.. = local.wait_ms(now) {
             return Called {
-                outcome: Outcome::Busy(SHARE_USED.to_owned()),
+                outcome: Outcome::Busy(SHARE_EXHAUSTED.to_owned()),
                 fuel: 0,
                 wait_ms,
             };
@@ -133,7 +133,7 @@ fn describe(unit: &Unit) -> Description {
     }
 }
 
-fn index_status(unit: &Unit, census: &Census) -> BTreeMap<String, IndexStatus> {
+fn index_status(unit: &Unit, summary: &UnitSummary) -> BTreeMap<String, IndexStatus> {
     let mut all = BTreeMap::new();
     for entity in unit
         .versions
@@ -148,7 +148,7 @@ fn index_status(unit: &Unit, census: &Census) -> BTreeMap<String, IndexStatus> {
             .flat_map(|indexes| &indexes.all)
         {
             let count = |is_skipped| {
-                census
+                summary
                     .entries
                     .get(&(index.number, is_skipped))
                     .copied()
@@ -156,7 +156,7 @@ fn index_status(unit: &Unit, census: &Census) -> BTreeMap<String, IndexStatus> {
             };
             let status = IndexStatus {
                 entries: count(false),
-                unfilled: census.is_filling(&entity.name, index.number).into(),
+                unfilled: summary.is_filling(&entity.name, index.number).into(),
                 skipped: count(true),
             };
             all.insert(format!("{}/{}", entity.name, index.name), status);
@@ -247,7 +247,7 @@ impl Units {
             .ok_or_else(|| unknown_unit(&find.unit))?;
         let local = self.local.get(&find.unit).cloned().unwrap_or_default();
         if local.wait_ms(now) > 0 {
-            return Err(Outcome::Busy(SHARE_USED.to_owned()));
+            return Err(Outcome::Busy(SHARE_EXHAUSTED.to_owned()));
         }
         let page = CapturedPage::new(&unit.versions, &self.entities, find)?;
         let fuel_per_ms = unit.limits.call_share();
@@ -300,8 +300,8 @@ impl Units {
     }
 
     fn status(&self, name: &str, unit: &Unit) -> UnitStatus {
-        let census = self.entities.census(name);
-        let largest = census.by_size.last().and_then(|&(_, key)| {
+        let summary = self.entities.summary(name);
+        let largest = summary.by_size.last().and_then(|&(_, key)| {
             let entity = self.entities.get(key)?;
             let (name, bytes) = (entity.address(key).local_name(), entity.totals().bytes());
             (2 * bytes >= unit.limits.entity_bytes()).then_some((name, bytes))
@@ -310,10 +310,10 @@ impl Units {
             unit: name.to_owned(),
             version: unit.versions.active().map(|(version, _)| version),
             modules: unit.versions.module_count() as u64,
-            entities: census.len(),
-            bytes: census.bytes(unit.versions.catalog.is_some()),
-            unmigrated: unit.unmigrated(census),
-            timers: census.timers,
+            entities: summary.len(),
+            bytes: summary.bytes(unit.versions.catalog.is_some()),
+            unmigrated: unit.unmigrated(summary),
+            timers: summary.timers,
             messages: unit.inbox.len() as u64 + unit.backlog.waiting_count(),
             blocked: unit
                 .quotas
@@ -321,15 +321,15 @@ impl Units {
                 .chain(unit.requests.blocked())
                 .take(BLOCKED_LISTED_MAX)
                 .collect(),
-            failed: unit.failed_count(census),
+            failed: unit.failed_count(summary),
             webhooks: unit.open_webhooks.into(),
             calls: unit.calls,
             failures: unit.failures,
             fuel: unit.fuel,
-            unmigrated_rows: census.unconverted,
-            deleting: census.deleted_rows,
+            unmigrated_rows: summary.unconverted,
+            deleting: summary.deleted_rows,
             requests: unit.requests.count(),
-            indexes: index_status(unit, census),
+            indexes: index_status(unit, summary),
             largest_partition_bytes: 0,
             largest_entity_bytes: largest.as_ref().map_or(0, |(_, bytes)| *bytes),
             largest_entity: largest.map(|(name, _)| name),

@@ -26,7 +26,7 @@ pub(super) struct Quotas {
     webhooks: BTreeMap<String, u32>,
 }
 
-/// Returns whether the key had a count. Work from before the feature level, or from before a restore, has none.
+/// Returns whether the key had a count. Work from before `LEVEL_FAULT_ISOLATION`, or from before a restore, has none.
 pub(super) fn decrement<K: Ord>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
     match counts.get_mut(key) {
         Some(count @ 2..) => {

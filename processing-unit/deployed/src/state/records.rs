@@ -6,10 +6,10 @@ use grid_core::Slot;
 use uuid::Uuid;
 
 use super::Units;
-use super::entities::{SlotEntities, record};
+use super::entities::{SlotEntities, row_record};
 use crate::limits::{ENTRY_OVERHEAD_BYTES, PAGE_BYTES_MAX};
 use crate::messages::Row;
-use crate::store::Names;
+use crate::store::EntityName;
 
 /// The rows of an entity and its remains, in the order of their keys.
 fn rows_of<'a>(
@@ -31,7 +31,7 @@ fn rows_of<'a>(
             .filter_map(|source| Some((source.1.peek()?.key, source)));
         let (_, (entity, rows)) = heads.min_by_key(|(key, _)| *key)?;
         let (entity, row) = (*entity, rows.next()?);
-        Some((key, move || record(entity.address(key), row, true)))
+        Some((key, move || row_record(entity.address(key), row, true)))
     })
 }
 
@@ -76,7 +76,7 @@ impl Units {
             };
             Some(move || match next {
                 Source::Entity(row) => row(),
-                Source::Space((id, space, entry)) => Row::of_entry(space, id, &entry(), false),
+                Source::Space((id, space, entry)) => Row::from_space_entry(space, id, &entry(), false),
             })
         })
     }
@@ -88,7 +88,7 @@ impl Units {
         let others = self.rows_from(Slot::of(*key), Bound::Excluded(*key));
         let (mut page, mut bytes) = (Vec::new(), 0);
         for row in rest.map(|(_, row)| row()).chain(others.map(|row| row())) {
-            bytes += (ENTRY_OVERHEAD_BYTES + Names::of(&row.of).bytes()) as usize
+            bytes += (ENTRY_OVERHEAD_BYTES + EntityName::of(&row.of).bytes()) as usize
                 + row.key.len()
                 + row.value.as_str().len();
             page.push(row);

@@ -57,7 +57,7 @@ pub(super) struct Unit {
     pub(super) inbox: VecDeque<Received>,
     /// Below `LEVEL_FAULT_ISOLATION`: the first message of the inbox waits for room in a queue until then.
     pub(super) inbox_paused_until: Timestamp,
-    /// How often it has waited for the message quota since the quota last gained room.
+    /// How often that message has waited for the message quota since the quota last gained room.
     pub(super) inbox_pauses: u32,
     /// Below `LEVEL_FAULT_ISOLATION`: the messages whose handlers have failed.
     pub(super) failed: Vec<Received>,
@@ -92,7 +92,7 @@ impl Unit {
     }
 
     /// Starts a sweep from the beginning, or ends it.
-    pub(super) fn reset_sweep(&mut self, purpose: Option<Purpose>) {
+    pub(super) fn reset_sweep(&mut self, purpose: Option<SweepPurpose>) {
         self.sweep = purpose.map(|purpose| Sweep {
             purpose,
             after: None,
@@ -101,8 +101,8 @@ impl Unit {
     }
 
     /// Applies a receiver's notice about a message that was sent from here in `epoch`.
-    pub(super) fn note_receipt(&mut self, receiver: Uuid, epoch: u64, receipt: NoticeBody) {
-        match receipt {
+    pub(super) fn apply_acknowledgement(&mut self, receiver: Uuid, epoch: u64, acknowledgement: NoticeBody) {
+        match acknowledgement {
             _ if epoch < self.first_epoch => {}
             NoticeBody::Blocked(name) => self.quotas.block(name),
             NoticeBody::Unblocked(name) => self.quotas.unblock(&name),
@@ -118,12 +118,12 @@ impl Unit {
 /// A pass over all of a unit's entities, in the order of their keys.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Sweep {
-    pub(super) purpose: Purpose,
+    pub(super) purpose: SweepPurpose,
     pub(super) after: Option<Uuid>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Purpose {
+pub(super) enum SweepPurpose {
     /// Migrates and indexes each entity, and retries its failed timers.
     Upgrade,
     /// Migrates and indexes each entity, and drops its failed timers.

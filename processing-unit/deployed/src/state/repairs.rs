@@ -6,10 +6,10 @@
 use uuid::Uuid;
 
 use super::UnitContext;
-use super::backlog::{BacklogTask, Pass};
-use super::calls::check_form;
+use super::backlog::{BacklogTask, BulkResolution};
+use super::calls::check_address_grouping;
 use super::inspection::{describe_payload, describe_timer};
-use super::registry::Purpose;
+use super::registry::SweepPurpose;
 use super::share::ROW_FUEL;
 use crate::interface::Audience;
 use crate::json::Json;
@@ -28,13 +28,13 @@ impl UnitContext<'_> {
         if self.unit.versions.active().is_none() {
             return 0;
         }
-        let census = self.entities.census(self.name);
-        let found = self.unit.failed_count(census);
-        if self.unit.needs_sweep(census) {
+        let summary = self.entities.summary(self.name);
+        let found = self.unit.failed_count(summary);
+        if self.unit.needs_sweep(summary) {
             let purpose = if discard {
-                Purpose::Discard
+                SweepPurpose::Discard
             } else {
-                Purpose::Upgrade
+                SweepPurpose::Upgrade
             };
             self.unit.reset_sweep(Some(purpose));
         }
@@ -45,7 +45,7 @@ impl UnitContext<'_> {
             }
         }
         let (first, began) = (self.unit.backlog.failed.keys().next(), self.entry.now());
-        self.unit.backlog.pass = first.map(|&next| Pass {
+        self.unit.backlog.pass = first.map(|&next| BulkResolution {
             discard,
             began,
             next,
@@ -54,12 +54,12 @@ impl UnitContext<'_> {
     }
 
     /// Resolves the pass's next task, and returns the fuel.
-    pub(super) fn continue_pass(&mut self) -> Option<u64> {
+    pub(super) fn continue_bulk_resolution(&mut self) -> Option<u64> {
         let backlog = &mut self.unit.backlog;
         let pass = backlog.pass.take()?;
         let (&(key, number), (failed, error)) = backlog.failed.range(pass.next..).next()?;
         let (next, fuel) = ((key, number + 1), BYTE_FUEL * failed.payload.bytes());
-        backlog.pass = Some(Pass { next, ..pass });
+        backlog.pass = Some(BulkResolution { next, ..pass });
         let resolution = match pass.discard {
             _ if error.at > Some(pass.began) => return None,
             true => Resolution::Discard,
@@ -121,7 +121,7 @@ impl UnitContext<'_> {
     /// Records a task that is discarded, or whose input is replaced.
     pub(super) fn record_task(
         &mut self,
-        of: &Address,
+        address: &Address,
         task: &FailedTask,
         new_input: Option<&Json>,
     ) {
@@ -138,12 +138,12 @@ impl UnitContext<'_> {
         ];
         fields.extend(new_input.map(|input| ("new_input", input.clone())));
         let name = new_input.map_or("grid.task_discarded", |_| "grid.task_repaired");
-        self.record(of, name, &fields);
+        self.emit_audit_event(address, name, &fields);
     }
 
-    fn record(&mut self, of: &Address, name: &str, fields: &[(&str, Json)]) {
+    fn emit_audit_event(&mut self, address: &Address, name: &str, fields: &[(&str, Json)]) {
         self.entry.emit(Change::Event(Event {
-            of: of.clone(),
+            of: address.clone(),
             name: name.to_owned(),
             audience: Audience::Private,
             data: Json::object(fields),
@@ -162,12 +162,12 @@ impl UnitContext<'_> {
         else {
             self.delete(to.key)
                 .ok_or_else(|| format!("{to} does not exist"))?;
-            self.record(to, "grid.entity_deleted", &[by]);
+            self.emit_audit_event(to, "grid.entity_deleted", &[by]);
             return Ok(());
         };
         let shape = self.unit.versions.active_shape(&to.entity);
         shape.ok_or_else(|| format!("`{}` has no entity type `{}`", to.unit, to.entity))?;
-        check_form(to, self.unit.versions.is_grouped(&to.entity) == Some(true))?;
+        check_address_grouping(to, self.unit.versions.is_grouped(&to.entity) == Some(true))?;
         let mut draft = self.draft(to);
         let stored = draft.row(&key).map(|row| row.value);
         if expected.is_some_and(|expected| Some(expected.as_str()) != stored) {
@@ -182,7 +182,7 @@ impl UnitContext<'_> {
         self.check_size([&draft].into_iter())
             .map_err(|outcome| outcome.error_text())?;
         self.store(draft.finish());
-        self.record(to, "grid.entity_repaired", &[("key", Json::text(&key)), by]);
+        self.emit_audit_event(to, "grid.entity_repaired", &[("key", Json::text(&key)), by]);
         // The old value may have been the reason why its migration failed.
         let fuel = self.migrate_in_background(to);
         self.entry.spend(ROW_FUEL + fuel);

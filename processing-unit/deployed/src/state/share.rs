@@ -15,7 +15,7 @@ const SWEEP_PERIOD_MS: u64 = 10;
 pub(super) const ROW_FUEL: u64 = 1_000;
 /// The cost of a background step apart from any handler that it runs.
 pub(super) const STEP_FUEL: u64 = 1_000;
-pub(super) const SHARE_USED: &str = "the unit has used up its share of the partition's time";
+pub(super) const SHARE_EXHAUSTED: &str = "the unit has used up its share of the partition's time";
 
 /// The fuel that a task has used.
 #[derive(Clone, Copy, Default)]
@@ -35,7 +35,7 @@ impl Fuel {
     }
 }
 
-/// Holds the time by which all fuel that was spent so far is paid off.
+/// A leaky bucket of fuel, stored as the time at which it is empty.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Share {
     paid_until_us: u64,

@@ -27,13 +27,13 @@ const FORMAT_LARGE_UNITS: u16 = 3;
 const FORMAT: u16 = 4;
 
 /// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
-type Appendix = (
+type BacklogSection = (
     Vec<(String, Backlog, Quotas)>,
     Vec<(Address, TimerId, Arc<TaskError>)>,
 );
 
 /// The fields that format 3 adds to the unit with this name.
-type Extension = (String, Catalog, Limits, Maintenance, Requests);
+type LargeUnitFields = (String, Catalog, Limits, Maintenance, Requests);
 
 /// Decodes a count and that many entities, and advances `bytes`.
 fn decode_entities(
@@ -188,10 +188,10 @@ impl Units {
             self.registry = registry;
         }
         let mut live = decode_entities(&mut rest, Entity::decode_plain)?;
-        let (mut appendix, mut extensions, mut remains) =
-            (Appendix::default(), Vec::new(), Vec::new());
+        let (mut backlog_section, mut extensions, mut remains) =
+            (BacklogSection::default(), Vec::new(), Vec::new());
         if found >= FORMAT_BACKLOGS {
-            (appendix, rest) = codec::decode_prefix(rest)?;
+            (backlog_section, rest) = codec::decode_prefix(rest)?;
         }
         if found >= FORMAT_LARGE_UNITS {
             (extensions, rest) = codec::decode_prefix(rest)?;
@@ -203,16 +203,16 @@ impl Units {
         }
         self.entities.restore(live, remains);
         let orphan = || CodecError::Decode("appended state has no unit or timer".to_owned());
-        self.restore_appendix(appendix, extensions)
+        self.restore_added_fields(backlog_section, extensions)
             .ok_or_else(orphan)?;
         self.schedule();
         Ok(rest)
     }
 
-    fn restore_appendix(
+    fn restore_added_fields(
         &mut self,
-        (backlogs, errors): Appendix,
-        extensions: Vec<Extension>,
+        (backlogs, errors): BacklogSection,
+        extensions: Vec<LargeUnitFields>,
     ) -> Option<()> {
         for (name, catalog, limits, maintenance, requests) in extensions {
             let unit = Arc::make_mut(self.registry.units.get_mut(&name)?);

@@ -15,7 +15,7 @@ fn unknown_space(name: &str) -> Rejection {
 
 impl Units {
     pub(super) fn call_space(&mut self, entry: &mut dyn Entry, command: &Command) -> Reply {
-        let reply = self.with_unit(entry, &command.space, |work| work.call_space(command));
+        let reply = self.with_unit(entry, &command.space, |context| context.call_space(command));
         reply
             .flatten()
             .unwrap_or_else(|| Err(unknown_space(&command.space)))

@@ -1,13 +1,13 @@
 //! The passes over stored data: retrying failed timers, migrating, filling and dropping indexes, and freeing deleted entities.
-//! Each step does a slice of bounded cost, whatever the size of the entity.
+//! Each step does a slice of the work, of bounded cost, whatever the size of the entity.
 
 use std::ops::Bound;
 
 use uuid::Uuid;
 
 use super::UnitContext;
-use super::entities::record;
-use super::registry::{Phase, Purpose, Sweep};
+use super::entities::row_record;
+use super::registry::{Phase, SweepPurpose, Sweep};
 use super::share::{ROW_FUEL, STEP_FUEL};
 use crate::json::Json;
 use crate::limits::LARGE_ENTITY_BYTES_MAX;
@@ -34,21 +34,21 @@ impl UnitContext<'_> {
         let phase = self.unit.maintenance.phase.take();
         let Some(key) = key else {
             // `Units::finish_removal` ends a removal.
-            if !matches!(purpose, Purpose::Remove { .. }) {
+            if !matches!(purpose, SweepPurpose::Remove { .. }) {
                 self.unit.sweep = None;
                 self.unit
                     .versions_mut()
-                    .prune(self.entities.census(self.name).shapes());
+                    .prune(self.entities.summary(self.name).shapes());
             }
             return None;
         };
-        let phase = phase.and_then(|(of, phase)| (of == key).then_some(phase));
+        let phase = phase.and_then(|(entity, phase)| (entity == key).then_some(phase));
         let fuel = match purpose {
-            Purpose::Remove { .. } => self.delete(key),
-            Purpose::Upgrade => self.upgrade(key, phase, &Resolution::Retry(None)),
-            Purpose::Discard => self.upgrade(key, phase, &Resolution::Discard),
+            SweepPurpose::Remove { .. } => self.delete(key),
+            SweepPurpose::Upgrade => self.upgrade(key, phase, &Resolution::Retry(None)),
+            SweepPurpose::Discard => self.upgrade(key, phase, &Resolution::Discard),
         };
-        // No new entity can come between the position and an unfinished entity.
+        // For an unfinished entity the cursor is its key minus one, so that no new entity can come before it.
         let after = key
             .as_u128()
             .checked_sub(self.unit.maintenance.phase.is_some().into());
@@ -103,7 +103,7 @@ impl UnitContext<'_> {
                     fuel += CELL_FUEL + cell.bytes().len() as u64 / 8;
                     if let Some(row) = cell.row() {
                         fuel += ROW_FUEL;
-                        self.entry.emit(Change::Stored(record(
+                        self.entry.emit(Change::Stored(row_record(
                             draft.address().clone(),
                             row,
                             false,

@@ -27,7 +27,7 @@ pub(super) struct Versions {
     line: Vec<Version>,
     /// The modules of `line`, and those with migrations that entities still need.
     modules: BTreeMap<u32, Arc<Release>>,
-    /// By entity type, then by name.
+    /// By entity type, then by the version that introduced the shape.
     shapes: BTreeMap<String, BTreeMap<u32, Shape>>,
     /// `None` until the unit's first entry at `LEVEL_LARGE_UNITS`. Stored apart; see [`super::snapshot`].
     #[serde(skip)]
@@ -116,7 +116,7 @@ impl Versions {
         ))
     }
 
-    /// The active shape, if the entity has another.
+    /// The active shape, if the entity still needs a migration to it.
     pub(super) fn pending_shape(&self, entity: &Draft) -> Option<ShapeId> {
         self.active_shape(&entity.address().entity)
             .filter(|(name, _)| *name != entity.totals().shape.0)
@@ -133,7 +133,7 @@ impl Versions {
         self.catalog.as_ref()?.indexes.get(entity_type)
     }
 
-    /// Begins to change an entity as it is stored. A new entity has the active shape.
+    /// Opens a draft of an entity without migrating it. A new entity has the active shape.
     pub(super) fn draft(&self, address: Address, stored: Option<&Entity>) -> Draft {
         let shape = self.active_shape(&address.entity).unwrap_or_default();
         let indexes = self.indexes(&address.entity).cloned();

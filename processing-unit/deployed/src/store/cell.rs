@@ -38,7 +38,7 @@ pub(crate) const UNINDEXED: u8 = 2;
 const ERROR_BYTES_MAX: usize = 300;
 
 pub(crate) type KeyRange<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
-/// The name of a shape, and its state version.
+/// A shape (a schema of stored state): the unit version that introduced it, and its state version.
 pub(crate) type ShapeId = (u32, u32);
 /// A timer's handler name and key.
 pub(crate) type TimerId = (String, String);
@@ -54,8 +54,8 @@ pub(crate) const fn between<'a>(start: &'a [u8], end: &'a [u8]) -> KeyRange<'a> 
     (Bound::Included(start), Bound::Excluded(end))
 }
 
-/// Ordered maps panic on a range whose ends are crossed.
-pub(crate) fn uncrossed(range: KeyRange<'_>) -> KeyRange<'_> {
+/// Ordered maps panic on a range whose start is after its end.
+pub(crate) fn empty_if_inverted(range: KeyRange<'_>) -> KeyRange<'_> {
     use Bound::{Excluded, Included};
     match range {
         (Included(start), Included(end)) if start == end => range,
@@ -120,9 +120,9 @@ pub(super) fn append(value: &impl Serialize, out: &mut Vec<u8>) {
     codec::encode_into(value, out).expect("numbers and texts can be encoded");
 }
 
-/// A key's first 16 bytes, padded with zeros. Keys with different heads sort as their heads do. A tree that stores the head
+/// A key's first 16 bytes, padded with zeros. Where these differ, they sort as the full keys do. A tree that stores them
 /// beside each pointer decides most comparisons without a cache miss for the key.
-pub(crate) fn head(key: &[u8]) -> u128 {
+pub(crate) fn abbreviated_key(key: &[u8]) -> u128 {
     let (mut bytes, length) = ([0; 16], key.len().min(16));
     bytes[..length].copy_from_slice(&key[..length]);
     u128::from_be_bytes(bytes)
@@ -131,7 +131,7 @@ pub(crate) fn head(key: &[u8]) -> u128 {
 /// Cells compare by key.
 #[derive(Clone, Debug)]
 pub(crate) struct Cell {
-    head: u128,
+    abbreviated_key: u128,
     /// The key's length, the key and its value.
     bytes: Arc<[u8]>,
 }
@@ -148,11 +148,11 @@ impl Cell {
         CellRef(&bytes).to_cell()
     }
 
-    /// A cell without a value, to search a tree by heads. `None` if the key is too long for any cell.
+    /// A cell without a value, to search a tree by abbreviated keys. `None` if the key is too long for any cell.
     pub(super) fn probe(key: &[u8]) -> Option<Self> {
         let length = u16::try_from(key.len()).ok()?.to_le_bytes();
         Some(Self {
-            head: head(key),
+            abbreviated_key: abbreviated_key(key),
             bytes: length.iter().chain(key).copied().collect(),
         })
     }
@@ -198,8 +198,8 @@ impl Borrow<[u8]> for Cell {
 impl Ord for Cell {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        let by_head = self.head.cmp(&other.head);
-        by_head.then_with(|| self.key().cmp(other.key()))
+        let by_prefix = self.abbreviated_key.cmp(&other.abbreviated_key);
+        by_prefix.then_with(|| self.key().cmp(other.key()))
     }
 }
 
@@ -258,7 +258,7 @@ impl<'a> CellRef<'a> {
 
     pub(crate) fn to_cell(self) -> Cell {
         Cell {
-            head: head(self.key()),
+            abbreviated_key: abbreviated_key(self.key()),
             bytes: self.0.into(),
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::cell::{self, COUNT, Cell, CellRef, KeyRange, RowRef, ShapeId, TIMER, Timer, TimerId};
-use super::entity::{Changes, Entity, Names, merge};
+use super::entity::{Changes, Entity, EntityName, merge};
 use super::indexes::Indexes;
 use super::totals::Totals;
 use crate::names::Address;
@@ -31,16 +31,16 @@ impl Patch {
 
     pub(crate) fn apply(&mut self, entity: &mut Entity) {
         entity.apply(
-            Names::of(&self.address),
+            EntityName::of(&self.address),
             &self.totals,
             std::mem::take(&mut self.changes),
         );
     }
 
-    /// For a draft that began without an entity.
+    /// Builds the entity of a draft that had no stored one.
     pub(crate) fn create(&self) -> Entity {
         Entity::new(
-            Names::of(&self.address),
+            EntityName::of(&self.address),
             &self.totals,
             self.changes.keys().map(Cell::view),
         )
@@ -58,7 +58,7 @@ pub(crate) struct Draft {
 }
 
 impl Draft {
-    /// `shape` is for an entity that does not exist yet.
+    /// `shape` applies only to an entity that does not exist yet.
     pub(crate) fn new(
         address: Address,
         base: Option<&Entity>,
@@ -162,7 +162,7 @@ impl Draft {
         reverse: bool,
     ) -> impl Iterator<Item = Option<CellRef<'a>>> + use<'a> {
         let stored = self.base.as_ref().map(|base| base.cells(range));
-        let changes = self.patch.changes.range::<[u8], _>(cell::uncrossed(range));
+        let changes = self.patch.changes.range::<[u8], _>(cell::empty_if_inverted(range));
         merge(
             cell::directed(stored.into_iter().flatten(), reverse),
             cell::directed(changes, reverse),
@@ -307,11 +307,11 @@ impl Draft {
                 .any(|index| index.number == number)
         };
         let is_dropped = |number| generation != rebuilt.totals().generation && !is_active(number);
-        let contains = |all: &Self, part: &Self, is_excused: &dyn Fn(u32) -> bool| {
+        let contains = |all: &Self, part: &Self, may_differ: &dyn Fn(u32) -> bool| {
             let mut cells = part.cells(cell::ALL, false).flatten();
             cells.all(|cell| {
                 all.get(cell.key()) == Some(cell)
-                    || cell.entry().is_some_and(|entry| is_excused(entry.number))
+                    || cell.entry().is_some_and(|entry| may_differ(entry.number))
             })
         };
         match contains(&rebuilt, self, &is_dropped)

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::cell::{self, CellRef, ShapeId, Timer, TimerId};
 use super::draft::Draft;
-use super::entity::{Entity, Names};
+use super::entity::{Entity, EntityName};
 use super::totals::Totals;
 use crate::json::Json;
 use crate::limits::{ENTITY_BYTES_MAX, ENTRY_OVERHEAD_BYTES};
@@ -33,7 +33,7 @@ fn invalid() -> CodecError {
 }
 
 impl Entity {
-    /// Holds for every entity below `LEVEL_LARGE_UNITS`. A large entity is restored faster from its cells.
+    /// Whether snapshots use the `Plain` encoding, as always below `LEVEL_LARGE_UNITS`. A large entity restores faster from its cells.
     pub(crate) fn is_plain(&self) -> bool {
         let totals = self.totals();
         totals.generation == 0
@@ -112,7 +112,7 @@ impl Entity {
 
     pub(crate) fn decode_cells(bytes: &[u8]) -> Decoded<'_> {
         let ((names, key, stage, cells), rest) =
-            codec::decode_borrowed_prefix::<(Names<'_>, _, _, Vec<&[u8]>)>(bytes)?;
+            codec::decode_borrowed_prefix::<(EntityName<'_>, _, _, Vec<&[u8]>)>(bytes)?;
         let cells: Option<Vec<_>> = cells.into_iter().map(CellRef::parse).collect();
         let cells = cells
             .filter(|cells| cells.is_sorted_by(|a, b| a.key() < b.key()))

@@ -21,13 +21,13 @@ pub(super) type Changes = std::collections::BTreeMap<Cell, bool>;
 
 /// An [`Address`] without the key, which the map of entities has.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Names<'a> {
+pub(crate) struct EntityName<'a> {
     pub(crate) unit: &'a str,
     pub(crate) entity: &'a str,
     pub(crate) id: &'a str,
 }
 
-impl<'a> Names<'a> {
+impl<'a> EntityName<'a> {
     pub(crate) fn of(address: &'a Address) -> Self {
         Self {
             unit: &address.unit,
@@ -99,7 +99,7 @@ pub(super) fn merge<'a>(
 impl Entity {
     /// `cells` are in the order of their keys.
     pub(crate) fn new<'a>(
-        names: Names<'_>,
+        names: EntityName<'_>,
         totals: &Totals,
         cells: impl Iterator<Item = CellRef<'a>>,
     ) -> Self {
@@ -124,7 +124,7 @@ impl Entity {
         }))
     }
 
-    pub(super) fn apply(&mut self, names: Names<'_>, totals: &Totals, changes: Changes) {
+    pub(super) fn apply(&mut self, names: EntityName<'_>, totals: &Totals, changes: Changes) {
         let tree = match self {
             Self::Large(tree) => Arc::make_mut(tree),
             Self::Packed(bytes) => {
@@ -146,7 +146,7 @@ impl Entity {
         }
     }
 
-    pub(crate) fn names(&self) -> Names<'_> {
+    pub(crate) fn names(&self) -> EntityName<'_> {
         decode(match self {
             Self::Packed(bytes) => parts(bytes).next(),
             Self::Large(tree) => Some(&tree.names),
@@ -154,7 +154,7 @@ impl Entity {
     }
 
     pub(crate) fn address(&self, key: Uuid) -> Address {
-        let Names { unit, entity, id } = self.names();
+        let EntityName { unit, entity, id } = self.names();
         Address {
             unit: unit.to_owned(),
             entity: entity.to_owned(),
@@ -193,10 +193,10 @@ impl Entity {
     }
 
     /// The stored cell with the same key.
-    pub(super) fn find(&self, like: &Cell) -> Option<CellRef<'_>> {
+    pub(super) fn find(&self, probe: &Cell) -> Option<CellRef<'_>> {
         match self {
-            Self::Packed(_) => self.get(like.key()),
-            Self::Large(tree) => tree.cells.get(like).map(Cell::view),
+            Self::Packed(_) => self.get(probe.key()),
+            Self::Large(tree) => tree.cells.get(probe).map(Cell::view),
         }
     }
 
@@ -214,7 +214,7 @@ impl Entity {
             }
             Self::Large(tree) => (
                 Vec::new(),
-                Some(tree.cells.range::<_, [u8]>(cell::uncrossed(range))),
+                Some(tree.cells.range::<_, [u8]>(cell::empty_if_inverted(range))),
             ),
         };
         packed

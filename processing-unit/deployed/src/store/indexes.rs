@@ -103,7 +103,7 @@ impl Indexes {
                 order: item.index.clone(),
                 is_shared: item.has_roles(),
             };
-            // An index that is still declared does not give its entries to a new twin.
+            // An index that is still declared does not give its entries to a new index with the same definition.
             let is_free = |old: &IndexDefinition| {
                 old.name == item.name || declared.item(item.kind, &old.name).is_none()
             };

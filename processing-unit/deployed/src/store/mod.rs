@@ -16,7 +16,7 @@ mod transaction;
 pub(crate) use cell::{Batch, Cell, CellRef, ShapeId, StoredRow, TaskError, Timer, TimerId};
 pub(crate) use draft::{Draft, Patch};
 pub(crate) use encoding::Decoded;
-pub(crate) use entity::{Entity, Names};
+pub(crate) use entity::{Entity, EntityName};
 pub(crate) use indexes::{IndexDefinition, Indexes};
 pub(crate) use totals::Totals;
 pub(crate) use transaction::{Access, Cost, Member, Migrator, Scope, Seed};

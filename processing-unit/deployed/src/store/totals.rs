@@ -24,7 +24,7 @@ pub(crate) struct Totals {
     pub(crate) shared_bytes: u64,
     /// Includes the state.
     pub(crate) rows: u64,
-    /// The number of rows of each other shape, in the order of the shapes' names.
+    /// The number of rows of each shape other than `shape`, sorted by shape.
     pub(crate) unconverted: Vec<(u32, u64)>,
     /// The timers that have not failed.
     pub(crate) timers: u64,
@@ -76,7 +76,7 @@ impl Totals {
         match cell.tag() {
             COUNT => {}
             TIMER => {
-                // A text begins with its length. The key's tag and separator do not count.
+                // An encoded string begins with its length. The key's tag and separator do not count.
                 let (_, length): (Option<Timestamp>, u64) = cell.value().unwrap_or_default();
                 add(
                     &mut self.data_bytes,

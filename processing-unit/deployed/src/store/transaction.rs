@@ -20,7 +20,7 @@ pub(crate) type Seed = (Timestamp, u128);
 /// The part of its entity that a handler sees.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// All of it, at the prices below `LEVEL_LARGE_UNITS`.
+    /// The whole entity, at the fuel costs that apply below `LEVEL_LARGE_UNITS`.
     Small,
     #[default]
     Full,
@@ -43,7 +43,7 @@ pub(crate) struct Member {
     /// A migration that is not stored yet. The draft begins with its result.
     pub(crate) migration: Option<Box<Patch>>,
     pub(crate) draft: Draft,
-    /// `None` cancels the timer. They enter the draft at commit, when their part of the call's chain is known.
+    /// `None` cancels the timer. Timers enter the draft at commit, when their `allowance` is known.
     pub(crate) timers: BTreeMap<TimerId, Option<(Timestamp, Json)>>,
     /// Whether the call's last write of the state has deleted it.
     pub(crate) is_state_deleted: bool,
@@ -78,7 +78,7 @@ impl Member {
 
 /// Brings stored data to the active version while a call runs.
 pub(crate) trait Migrator: Send + Sync {
-    /// Begins to work on an entity, which is given with the position of its type.
+    /// Opens a draft of an entity, migrated if necessary. `entity` is the position of its type, and its address.
     fn open(
         &self,
         entity: (usize, Address),

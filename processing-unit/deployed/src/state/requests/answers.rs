@@ -16,15 +16,15 @@ use crate::state::entities::TaskError;
 use crate::state::quotas::MESSAGES_FULL;
 use crate::state::{Entry, UnitContext, Units};
 
-/// How long after the timeout the sender still waits for a `not_done`, before it says `unknown`.
+/// How long after the timeout the sender still waits for a `not_done`, before it reports `unknown`.
 const GRACE_MS: u64 = 1_000;
 /// A restore can lose a request to an entity, or its answer. Its place in the quota is freed after this long.
 const ABANDONED_AFTER_MS: u64 = 30 * 86_400_000;
 
-/// Leaves a private event, so that SQL and the audit trail have what no handler will get.
-fn record_abandoned(entry: &mut dyn Entry, of: &Address, fields: &[(&str, Json)]) {
+/// Emits a private event, so that SQL and the audit trail record a request whose final answer no handler will get.
+fn record_abandoned(entry: &mut dyn Entry, address: &Address, fields: &[(&str, Json)]) {
     entry.emit(Change::Event(Event {
-        of: of.clone(),
+        of: address.clone(),
         name: "grid.request_abandoned".to_owned(),
         audience: Audience::Private,
         data: Json::object(fields),
@@ -59,23 +59,23 @@ impl Units {
                 "an operator has dropped the request".to_owned(),
             )),
         };
-        let found = self.with_unit(entry, &request.from.unit, |work| {
-            let mut open = work.unit.requests.remove(request.key)?;
+        let found = self.with_unit(entry, &request.from.unit, |context| {
+            let mut open = context.unit.requests.remove(request.key)?;
             match &response {
                 None => {
                     open.times_out_at = open.times_out_at.map(|_| request.at + request.timeout_ms);
-                    work.unit.requests.insert(request.key, open);
-                    work.entry.call_service(ServiceRequest {
+                    context.unit.requests.insert(request.key, open);
+                    context.entry.call_service(ServiceRequest {
                         may_send: true,
                         ..request.clone()
                     });
                 }
                 Some(Response::Unknown(reason)) => {
-                    work.report_unknown(request.key, open, reason);
-                    work.fail_request(request, reason, is_dropped);
+                    context.report_unknown(request.key, open, reason);
+                    context.fail_request(request, reason, is_dropped);
                 }
                 Some(response) => {
-                    work.queue_reply(request.key, &open, response);
+                    context.queue_reply(request.key, &open, response);
                 }
             }
             Some(())

@@ -23,7 +23,7 @@ use crate::json::Json;
 use crate::names::Address;
 use crate::requests::{OPEN_REQUESTS_MAX, UNIT_REQUESTS_MAX};
 
-/// Stands for all entities among the names of services.
+/// The placeholder service name under which requests to entities are counted.
 const ENTITIES: &str = "";
 
 /// A request without a final answer.
@@ -40,7 +40,7 @@ struct OpenRequest {
     /// See [`CHAIN_MAX`](crate::limits::CHAIN_MAX).
     allowance: u32,
     times_out_at: Option<Timestamp>,
-    /// The backlog's number of the reply that has said `unknown`.
+    /// The backlog task number of the `unknown` reply, once one was queued.
     unknown_reply: Option<u64>,
 }
 
