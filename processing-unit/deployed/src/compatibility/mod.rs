@@ -110,13 +110,13 @@ pub fn rollback_breaks(active: &Manifest, target: &Manifest) -> Vec<Break> {
     entity_breaks(active, target, |writer, reader| {
         let (from, to) = (writer.state_version, reader.state_version);
         let mut found = Vec::new();
-        if let Some(back) = migrations(writer, from, to) {
-            found = state_breaks(writer, reader, &back);
+        if let Some(backward) = migrations(writer, from, to) {
+            found = state_breaks(writer, reader, &backward);
             // Equal schemas prove nothing here: a migration may have turned euros into cents.
             let forward = migrations(writer, to, from).unwrap_or_default();
             let one_way = forward
                 .iter()
-                .filter(|step| !converts(&back, step.collection.as_deref()));
+                .filter(|step| !converts(&backward, step.collection.as_deref()));
             found.extend(one_way.map(|Item { kind, name, .. }| {
                 Class::Data.because(format!("{} `{name}` has no reverse", kind.name()))
             }));
@@ -139,12 +139,13 @@ fn migrations(entity: &EntityManifest, from: u32, to: u32) -> Option<Vec<&Item>>
     Some(steps.iter().map(|at| &entity.items[*at].item).collect())
 }
 
-/// Whether any of the migrations can change a collection, or the state. Beside row migrations, a migration sees only the state.
+/// Whether any of the migrations can change a collection, or the state. If a version step has row migrations, its entity
+/// migration sees only the state.
 fn converts(steps: &[&Item], collection: Option<&str>) -> bool {
     steps.iter().any(|step| {
-        let is_by_row =
+        let is_row_migration =
             |other: &&Item| other.kind == Kind::RowMigration && other.versions == step.versions;
-        step.collection.as_deref() == collection || !steps.iter().any(is_by_row)
+        step.collection.as_deref() == collection || !steps.iter().any(is_row_migration)
     })
 }
 
@@ -179,7 +180,7 @@ fn item_breaks(old: &ItemManifest, before: &EntityManifest, after: &EntityManife
     };
     let successor = after.items.iter().find(is_successor);
     let access = successor.and_then(|new| lost_access(&old.item, &new.item));
-    let form = match (successor, kind) {
+    let schema_check = match (successor, kind) {
         (None, _) => Err("it is removed".to_owned()),
         (Some(new), Kind::Index | Kind::Listing) => {
             compare_pages((&old.item, before), (&new.item, after))
@@ -187,7 +188,7 @@ fn item_breaks(old: &ItemManifest, before: &EntityManifest, after: &EntityManife
         (Some(new), _) => compare_payloads(old, new),
     };
     let place = format!("{} `{name}`", kind.name());
-    let found = [(Class::Access, access), (class, form.err())].into_iter();
+    let found = [(Class::Access, access), (class, schema_check.err())].into_iter();
     found
         .filter_map(|(class, reason)| Some(class.because(reason?).within(&place)))
         .collect()

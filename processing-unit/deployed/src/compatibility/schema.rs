@@ -122,31 +122,31 @@ impl Check<'_> {
         depth: usize,
     ) -> Result<Vec<FlatSchema>, String> {
         self.count_step(depth)?;
-        let mut own = match schema {
+        let mut keywords = match schema {
             Value::Bool(false) => return Ok(Vec::new()),
-            Value::Object(own) => merged(outer, own),
+            Value::Object(keywords) => merged(outer, keywords),
             _ => outer.clone(),
         };
-        own.remove("$defs");
-        if let Some(Value::String(reference)) = own.remove("$ref") {
+        keywords.remove("$defs");
+        if let Some(Value::String(reference)) = keywords.remove("$ref") {
             let target = reference.strip_prefix('#').and_then(|to| root.pointer(to));
             let target = target.ok_or_else(|| format!("{reference} leads nowhere"))?;
-            return self.alternatives(root, target, &own, depth + 1);
+            return self.alternatives(root, target, &keywords, depth + 1);
         }
         let choices =
-            if let Some(Value::Array(all)) = own.remove("oneOf").or_else(|| own.remove("anyOf")) {
+            if let Some(Value::Array(all)) = keywords.remove("oneOf").or_else(|| keywords.remove("anyOf")) {
                 all
-            } else if let Some(Value::Array(values)) = own.remove("enum") {
+            } else if let Some(Value::Array(values)) = keywords.remove("enum") {
                 values
                     .into_iter()
                     .map(|value| schema_with("const", value))
                     .collect()
-            } else if let Some(value) = own.get("const") {
-                own.insert("type".to_owned(), type_of_value(value).into());
-                return Ok(vec![own]);
-            } else if own.get("type").is_some_and(Value::is_string) {
-                return Ok(vec![own]);
-            } else if let Some(Value::Array(types)) = own.remove("type") {
+            } else if let Some(value) = keywords.get("const") {
+                keywords.insert("type".to_owned(), type_of_value(value).into());
+                return Ok(vec![keywords]);
+            } else if keywords.get("type").is_some_and(Value::is_string) {
+                return Ok(vec![keywords]);
+            } else if let Some(Value::Array(types)) = keywords.remove("type") {
                 types
                     .into_iter()
                     .map(|name| schema_with("type", name))
@@ -156,7 +156,7 @@ impl Check<'_> {
             };
         let mut all = Vec::new();
         for choice in &choices {
-            all.extend(self.alternatives(root, choice, &own, depth + 1)?);
+            all.extend(self.alternatives(root, choice, &keywords, depth + 1)?);
         }
         Ok(all)
     }
@@ -167,9 +167,9 @@ impl Check<'_> {
         writer: &FlatSchema,
         path: &str,
     ) -> Result<(), String> {
-        if let Some(only) = reader.get("const") {
+        if let Some(constant) = reader.get("const") {
             return match writer.get("const") {
-                Some(value) if value == only => Ok(()),
+                Some(value) if value == constant => Ok(()),
                 Some(value) => Err(error_at(
                     path,
                     &format!("may be {value}, which does not fit"),
@@ -348,9 +348,9 @@ fn range(schema: &FlatSchema) -> (i128, i128) {
     let (low, high) = format
         .and_then(integer_range)
         .unwrap_or((i128::MIN, i128::MAX));
-    let only = bound("const");
+    let constant = bound("const");
     (
-        only.or(bound("minimum")).unwrap_or(low),
-        only.or(bound("maximum")).unwrap_or(high),
+        constant.or(bound("minimum")).unwrap_or(low),
+        constant.or(bound("maximum")).unwrap_or(high),
     )
 }

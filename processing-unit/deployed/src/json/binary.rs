@@ -39,9 +39,9 @@ const fn header(tag: u8, length: usize) -> [u8; 4] {
     (tag as u32 | (length as u32) << 8).to_le_bytes()
 }
 
-fn skip_blanks(text: &str) -> &str {
-    let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t' | b'\n' | b'\r');
-    &text[text.bytes().take_while(is_blank).count()..]
+fn skip_whitespace(text: &str) -> &str {
+    let is_whitespace = |byte: &u8| matches!(byte, b' ' | b'\t' | b'\n' | b'\r');
+    &text[text.bytes().take_while(is_whitespace).count()..]
 }
 
 impl Encoder {
@@ -65,13 +65,13 @@ impl Encoder {
 
     /// Appends a JSON text, which need not be normalised.
     pub(crate) fn json(&mut self, text: &str) -> Scanned {
-        let rest = skip_blanks(self.value(text, 0)?);
+        let rest = skip_whitespace(self.value(text, 0)?);
         rest.is_empty().then_some(()).ok_or(INVALID)
     }
 
     /// Returns the text after the value, as the following methods do.
     fn value<'a>(&mut self, text: &'a str, depth: usize) -> Scanned<&'a str> {
-        let text = skip_blanks(text);
+        let text = skip_whitespace(text);
         let (tag, word) = match text.bytes().next().ok_or(INVALID)? {
             b'{' | b'[' if depth == INPUT_DEPTH_MAX => return Err("is nested too deeply"),
             b'{' => return self.items(&text[1..], (OBJECT, b'}'), depth + 1),
@@ -87,16 +87,16 @@ impl Encoder {
     }
 
     fn items<'a>(&mut self, text: &'a str, (tag, end): (u8, u8), depth: usize) -> Scanned<&'a str> {
-        let (start, mut count, mut rest) = (self.open(), 0, skip_blanks(text));
+        let (start, mut count, mut rest) = (self.open(), 0, skip_whitespace(text));
         while rest.bytes().next() != Some(end) {
             if count > 0 {
                 rest = rest.strip_prefix(',').ok_or(INVALID)?;
             }
             if tag == OBJECT {
-                rest = skip_blanks(self.string(skip_blanks(rest))?);
+                rest = skip_whitespace(self.string(skip_whitespace(rest))?);
                 rest = rest.strip_prefix(':').ok_or(INVALID)?;
             }
-            rest = skip_blanks(self.value(rest, depth)?);
+            rest = skip_whitespace(self.value(rest, depth)?);
             count += 1;
         }
         self.close(start, tag, count);

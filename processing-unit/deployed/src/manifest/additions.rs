@@ -24,7 +24,7 @@ pub(super) fn normalise(manifest: &mut Value) -> Result<(), String> {
     let Some(manifest) = manifest.as_object_mut() else {
         return Ok(());
     };
-    let is_first = match manifest.get("interface").and_then(Value::as_u64) {
+    let is_v1 = match manifest.get("interface").and_then(Value::as_u64) {
         None | Some(0 | 1) => true,
         Some(2) => false,
         Some(later) => {
@@ -33,7 +33,7 @@ pub(super) fn normalise(manifest: &mut Value) -> Result<(), String> {
             ));
         }
     };
-    if is_first {
+    if is_v1 {
         manifest.remove("interface");
         manifest.remove("roles");
     }
@@ -44,13 +44,13 @@ pub(super) fn normalise(manifest: &mut Value) -> Result<(), String> {
         .unwrap_or_default();
     check_own_roles(&declared)?;
     for entity in objects(manifest, "entities") {
-        if is_first {
+        if is_v1 {
             entity.remove("grouped");
         }
         for item in objects(entity, "items") {
             item.remove("own_roles");
             item.remove("index");
-            match is_first {
+            match is_v1 {
                 true => drop(item.remove("collection")),
                 false => normalise_item(item, &declared)?,
             }

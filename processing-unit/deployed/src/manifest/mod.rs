@@ -1,4 +1,5 @@
-//! A module's description of itself: its [`Interface`], with descriptions and JSON Schemas. The state machine reads only a space's.
+//! A module's description of itself: its [`Interface`], with descriptions and JSON Schemas. The state machine parses only the
+//! manifests of spaces.
 
 mod additions;
 pub mod schema;
@@ -62,13 +63,13 @@ pub struct ItemManifest {
     /// For the API documents; may be empty.
     #[serde(default)]
     pub description: String,
-    /// For commands, queries, watch handlers, requests and services.
+    /// The input schema of a command, query, watch handler, request or service.
     #[serde(default = "any")]
     pub input: Value,
-    /// For commands, queries, watch handlers, requests and services.
+    /// The output schema, for the same kinds of items as `input`.
     #[serde(default = "any")]
     pub output: Value,
-    /// For timers, messages, collections, events and webhooks, and for the context of a reply.
+    /// The payload schema of a timer, message, collection row, event or webhook, or of a reply's context.
     #[serde(default = "any")]
     pub data: Value,
 }

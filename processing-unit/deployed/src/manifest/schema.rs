@@ -104,13 +104,13 @@ impl FieldType {
             if type_names(schema).next().is_none() && parts(root, schema).next().is_none() {
                 return None;
             }
-            types.extend(type_names(schema).filter_map(|name| Self::named(name, schema)));
+            types.extend(type_names(schema).filter_map(|name| Self::from_type_name(name, schema)));
         }
         types.dedup();
         (types.len() == 1).then(|| types[0])
     }
 
-    fn named(name: &str, schema: &Value) -> Option<Self> {
+    fn from_type_name(name: &str, schema: &Value) -> Option<Self> {
         Some(match (name, schema["format"].as_str()) {
             ("null", _) => return None,
             _ if is_decimal(schema) => Self::Decimal,

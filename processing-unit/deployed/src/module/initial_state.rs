@@ -9,8 +9,8 @@ use wasmparser::{GlobalSectionReader, Parser, Payload};
 use super::rewrite::{global_name, invalid, memory_type};
 use crate::runtime::Initialised;
 
-/// Zeros are left out of the data in pieces of this size. The largest module then stays below the validator's 100,000 segments.
-const PIECE_BYTES: usize = 32;
+/// Zeros are left out of the data in chunks of this size. The largest module then stays below the validator's 100,000 segments.
+const CHUNK_BYTES: usize = 32;
 
 pub(super) fn embed(module: &[u8], state: &Initialised) -> Result<Vec<u8>, String> {
     let mut out = wasm_encoder::Module::new();
@@ -82,8 +82,8 @@ fn globals(
 
 fn data(memory: &[u8]) -> DataSection {
     let (mut section, mut start) = (DataSection::new(), 0);
-    let (pieces, _) = memory.as_chunks::<PIECE_BYTES>();
-    for run in pieces.split(|piece| *piece == [0; PIECE_BYTES]) {
+    let (chunks, _) = memory.as_chunks::<CHUNK_BYTES>();
+    for run in chunks.split(|chunk| *chunk == [0; CHUNK_BYTES]) {
         let bytes = run.as_flattened();
         if !bytes.is_empty() {
             section.active(
@@ -92,7 +92,7 @@ fn data(memory: &[u8]) -> DataSection {
                 bytes.iter().copied(),
             );
         }
-        start += bytes.len() + PIECE_BYTES;
+        start += bytes.len() + CHUNK_BYTES;
     }
     section
 }

@@ -208,8 +208,8 @@ pub(super) fn meter(
     let mut out = Vec::with_capacity(body.as_bytes().len() * 3 / 2);
     (groups.get_count() + 2).encode(&mut out);
     out.extend(part(groups.original_position(), code_start));
-    let narrow = if is_v2 { 4 } else { 2 };
-    for (count, added) in [(1_u32, ValType::I64), (narrow, ValType::I32)] {
+    let i32_locals = if is_v2 { 4 } else { 2 };
+    for (count, added) in [(1_u32, ValType::I64), (i32_locals, ValType::I32)] {
         count.encode(&mut out);
         added.encode(&mut out);
     }
@@ -233,7 +233,7 @@ pub(super) fn meter(
     Ok(out)
 }
 
-/// Writes metering code. Its numbers are the indexes of added locals.
+/// Writes metering code. The `u32` fields are the indexes of added locals.
 struct Writer {
     counters: Counters,
     fuel: u32,

@@ -18,7 +18,7 @@ use crate::names::truncate;
 pub(crate) const IMPORTS_V1: &str = "spacegrid_v1";
 pub(crate) const IMPORTS_V2: &str = "spacegrid_v2";
 pub(crate) const INIT: &str = "spacegrid_init";
-/// The added memory, with a byte for each [`BLOCK_BYTES`] of the module's own.
+/// The added memory with the dirty marks: one byte for each [`BLOCK_BYTES`] of the module's own memory.
 pub(crate) const MARKS: &str = "marks";
 pub(crate) const MEMORY: &str = "memory";
 pub(crate) const CALL: &str = "spacegrid_call";
@@ -260,7 +260,7 @@ impl Rewriter {
             exports.export(&global_name(*index), ExportKind::Global, *index);
         }
         if self.is_v2 {
-            // Under this name, the depth that the initialiser leaves is not stored.
+            // Not a `global_name`, so `initial_state::embed` does not store the depth that the initialiser leaves.
             exports.export("depth", ExportKind::Global, counters.depth);
             exports.export(MARKS, ExportKind::Memory, 1);
             if let Some(init) = find(INIT, ExternalKind::Func) {

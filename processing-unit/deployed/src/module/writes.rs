@@ -18,10 +18,10 @@ const MARKS: MemArg = MemArg {
 /// The operands whose origin is remembered.
 const OPERANDS_MAX: usize = 16;
 
-/// A set of locals. Those beyond its width are never members.
+/// A bit set of locals. A local with an index of 128 or more is never a member.
 type Locals = u128;
 
-fn only(local: u32) -> Locals {
+fn local_bit(local: u32) -> Locals {
     Locals::checked_shl(1, local).unwrap_or(0)
 }
 
@@ -58,7 +58,7 @@ pub(super) struct Tracker {
     blocks: Vec<Block>,
     /// The top of the operand stack.
     operands: Vec<Operand>,
-    /// For each further loop, the locals that it assigns.
+    /// For each loop that is not reached yet, the locals that it assigns.
     loops: std::vec::IntoIter<Locals>,
 }
 
@@ -68,7 +68,7 @@ impl Tracker {
         for operator in body.get_operators_reader()? {
             match operator? {
                 O::LocalSet { local_index } | O::LocalTee { local_index } => {
-                    assigned |= only(local_index)
+                    assigned |= local_bit(local_index)
                 }
                 O::Block { .. } | O::If { .. } => open.push(None),
                 O::Loop { .. } => {
@@ -112,7 +112,7 @@ impl Tracker {
             return None;
         }
         if let O::LocalSet { local_index } | O::LocalTee { local_index } = *operator {
-            self.marked &= !only(local_index);
+            self.marked &= !local_bit(local_index);
             for operand in &mut self.operands {
                 if matches!(*operand, Operand::Local(local, _) if local == local_index) {
                     *operand = Operand::Unknown;
@@ -144,12 +144,12 @@ impl Tracker {
     fn store(&mut self, value: ValType, offset: u64) -> Option<Mark> {
         match self.operands[..] {
             [.., Operand::Local(local, added), _]
-                if self.marked & only(local) != 0 && offset + u64::from(added) <= OFFSET_MAX =>
+                if self.marked & local_bit(local) != 0 && offset + u64::from(added) <= OFFSET_MAX =>
             {
                 None
             }
             [.., Operand::Local(local, 0), _] if offset <= OFFSET_MAX => {
-                self.marked |= only(local);
+                self.marked |= local_bit(local);
                 Some(Mark::Local(local))
             }
             [.., Operand::Constant(address), _] => {
@@ -224,10 +224,10 @@ impl Mark {
         }
     }
 
-    /// `wide` is a spare `i64` local, and `spare` the first of three `i32` ones. A mark outside the second memory traps, as the
+    /// `scratch_i64` is a local, and `scratch_i32` the first of three locals. A mark outside the second memory traps, as the
     /// write itself would.
-    pub(super) fn write(self, code: &mut InstructionSink<'_>, wide: u32, spare: u32) {
-        let (address, value, length) = (spare, spare + 1, spare + 2);
+    pub(super) fn write(self, code: &mut InstructionSink<'_>, scratch_i64: u32, scratch_i32: u32) {
+        let (address, value, length) = (scratch_i32, scratch_i32 + 1, scratch_i32 + 2);
         let mark = |code: &mut InstructionSink<'_>| {
             code.i32_const(BLOCK_SHIFT)
                 .i32_shr_u()
@@ -243,8 +243,8 @@ impl Mark {
             }
             Self::Operand(stored, offset) => {
                 match stored {
-                    ValType::I64 => code.local_set(wide),
-                    ValType::F64 => code.i64_reinterpret_f64().local_set(wide),
+                    ValType::I64 => code.local_set(scratch_i64),
+                    ValType::F64 => code.i64_reinterpret_f64().local_set(scratch_i64),
                     ValType::F32 => code.i32_reinterpret_f32().local_set(value),
                     _ => code.local_set(value),
                 };
@@ -255,8 +255,8 @@ impl Mark {
                 mark(code);
                 code.local_get(address);
                 match stored {
-                    ValType::I64 => code.local_get(wide),
-                    ValType::F64 => code.local_get(wide).f64_reinterpret_i64(),
+                    ValType::I64 => code.local_get(scratch_i64),
+                    ValType::F64 => code.local_get(scratch_i64).f64_reinterpret_i64(),
                     ValType::F32 => code.local_get(value).f32_reinterpret_i32(),
                     _ => code.local_get(value),
                 };

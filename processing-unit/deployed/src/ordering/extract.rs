@@ -1,4 +1,4 @@
-//! Finds a field in stored JSON, which is valid and has no blanks, without building a tree.
+//! Finds a field in stored JSON, which is valid and has no whitespace, without building a tree.
 
 use std::borrow::Cow;
 
@@ -8,7 +8,7 @@ pub(crate) fn field<'a>(json: &'a str, path: &str) -> Option<&'a str> {
     rest.get(..value_length(rest.as_bytes())?)
 }
 
-/// For a text that starts with an object: the rest from a member's value on.
+/// The suffix of `json` that starts at the value of the member `name`. `json` must start with an object.
 fn member<'a>(json: &'a str, name: &str) -> Option<&'a str> {
     let mut rest = json.strip_prefix('{')?;
     while rest.starts_with('"') {

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Values sort as `null`, `false`, `true`, numbers, times, texts. Numbers compare exactly, and texts by their UTF-8 bytes. No
-//! encoded value is the start of another, and the byte after a value is never 0xFF, so each query is one range of entries.
+//! encoded value is a prefix of another, and the byte after a value is never 0xFF, so each query is one range of entries.
 //! Handlers see this order and may store cursors, so the encoding never changes.
 
 pub(crate) mod extract;
@@ -34,7 +34,7 @@ pub struct Index {
 /// An indexed field.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Field {
-    /// The names that lead to it, joined by dots.
+    /// A dotted path, such as `seat.row`.
     pub path: String,
     /// Follows from the field's schema at deployment.
     pub order: Order,

@@ -8,12 +8,12 @@ use super::{Index, Order};
 use crate::json::Json;
 
 /// Sorts after every tag and every byte of UTF-8.
-const LAST: u8 = u8::MAX;
+const MAX_BYTE: u8 = u8::MAX;
 
 /// A half-open range of entries. Its start is never above its end.
 pub type Bounds = std::ops::Range<Vec<u8>>;
 
-/// One end of a [`Range`].
+/// The lower or upper bound of a [`Range`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Edge {
     /// A scalar.
@@ -91,7 +91,7 @@ impl Range {
             start.push(TEXT);
             start.extend_from_slice(prefix.as_bytes());
         }
-        self.narrow(start, LAST, |value| {
+        self.narrow(start, MAX_BYTE, |value| {
             let mut entry = equal.clone();
             field(self.equal.len())?.encode(value.as_str(), &mut entry)?;
             Ok(entry)
@@ -119,7 +119,7 @@ impl Range {
         beyond: u8,
         encode: impl Fn(&Json) -> Result<Vec<u8>, String>,
     ) -> Result<Bounds, String> {
-        let followed = |mut entry: Vec<u8>, byte: Option<u8>| {
+        let with_suffix = |mut entry: Vec<u8>, byte: Option<u8>| {
             entry.extend(byte);
             entry
         };
@@ -128,16 +128,16 @@ impl Range {
                 entry_of(cursor).filter(|entry| !entry.is_empty() && entry.starts_with(&prefix));
             entry.ok_or("the cursor is not from this query: start again without it")
         });
-        let (mut end, mut start) = (followed(prefix.clone(), Some(LAST)), prefix);
+        let (mut end, mut start) = (with_suffix(prefix.clone(), Some(MAX_BYTE)), prefix);
         if let Some(Edge { value, inclusive }) = &self.lower {
-            start = start.max(followed(encode(value)?, (!inclusive).then_some(beyond)));
+            start = start.max(with_suffix(encode(value)?, (!inclusive).then_some(beyond)));
         }
         if let Some(Edge { value, inclusive }) = &self.upper {
-            end = end.min(followed(encode(value)?, inclusive.then_some(beyond)));
+            end = end.min(with_suffix(encode(value)?, inclusive.then_some(beyond)));
         }
         match after.transpose()? {
             Some(entry) if self.reverse => end = end.min(entry),
-            Some(entry) => start = start.max(followed(entry, Some(0))),
+            Some(entry) => start = start.max(with_suffix(entry, Some(0))),
             None => {}
         }
         if end < start {

@@ -94,7 +94,7 @@ fn number(text: &str, out: &mut Vec<u8>) -> Result<(), String> {
     Ok(())
 }
 
-/// The first tag of the type that has this tag, and the first of the next type.
+/// The half-open range of the tags that have the same type as `tag`. Numbers, for example, have three tags.
 pub(crate) const fn tags_of_type(tag: u8) -> [u8; 2] {
     match tag {
         FALSE | TRUE => [FALSE, NEGATIVE],
@@ -105,7 +105,7 @@ pub(crate) const fn tags_of_type(tag: u8) -> [u8; 2] {
 
 /// The length of the value at the start of `entry`.
 pub(super) fn length(entry: &[u8]) -> usize {
-    let through = |start: usize, end: u8| {
+    let terminated_length = |start: usize, end: u8| {
         start
             + entry
                 .iter()
@@ -115,9 +115,9 @@ pub(super) fn length(entry: &[u8]) -> usize {
             + 1
     };
     let length = match entry.first().copied() {
-        Some(NEGATIVE) => through(3, u8::MAX),
-        Some(POSITIVE) => through(3, 0),
-        Some(TEXT) => through(1, 0),
+        Some(NEGATIVE) => terminated_length(3, u8::MAX),
+        Some(POSITIVE) => terminated_length(3, 0),
+        Some(TEXT) => terminated_length(1, 0),
         Some(TIME) => 1 + TIME_BYTES,
         _ => 1,
     };

@@ -33,7 +33,7 @@ pub(crate) struct Effects {
     pub(crate) webhooks: Vec<(usize, String, Json)>,
     pub(crate) requests: Vec<Outgoing>,
     pub(crate) request_senders: Vec<usize>,
-    /// The migrations of the rows and members that the call has read.
+    /// The cost of migrating the rows and members that the call has read.
     pub(crate) migration: Cost,
     /// Whether the call has failed because of [`Access::StateOnly`].
     pub(crate) needs_rows: bool,
@@ -53,7 +53,7 @@ pub(crate) struct Inputs {
     /// A message's sender, as `type/id`.
     pub(crate) sender: Option<String>,
     pub(crate) now: Timestamp,
-    /// A number from the entry's entropy, which also yields login codes. The module sees only hashes of it.
+    /// A number from the log entry's entropy, which also yields login codes. The module sees only hashes of it.
     pub(crate) entropy: u128,
 }
 
@@ -69,12 +69,12 @@ pub(crate) struct Frame {
     access: Access,
     /// `None` in migrations.
     scope: Option<Scope>,
-    /// This field and the next serve the price of `next_key` with [`Access::Small`].
+    /// This field and the next determine the fuel cost of `next_key` with [`Access::Small`].
     has_written: bool,
     uncopied_rows: u64,
     /// See [`Self::take_fuel`].
     fuel: u64,
-    drawn: u64,
+    random_counter: u64,
     /// The bytes that the import `read` copies next.
     pending: Option<Pending>,
     pub(super) effects: Effects,
@@ -299,10 +299,10 @@ impl Frame {
         })?;
         self.check_may_write()
             .map_err(|_| interface_error("a query has no random numbers"))?;
-        self.drawn += 1;
+        self.random_counter += 1;
         let hash = Sha256::new_with_prefix("spacegrid-unit-random")
             .chain_update(self.inputs.entropy.to_le_bytes())
-            .chain_update(self.drawn.to_le_bytes());
+            .chain_update(self.random_counter.to_le_bytes());
         Ok(hash.finalize().into())
     }
 

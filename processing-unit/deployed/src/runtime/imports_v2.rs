@@ -16,12 +16,12 @@ use crate::ordering::{Edge, Range};
 use crate::outcome::{Cause, Failure, Outcome};
 use crate::store::Batch;
 
-// The fixed prices. Each byte of an argument or a result costs one more.
+// The fixed fuel costs of imports. Each byte of an argument or a result costs one more.
 const PLAIN: u64 = 40;
 const LOOKUP: u64 = 150;
 const EFFECT: u64 = 600;
 /// For each byte of JSON that outlasts the call: it is hashed, kept in the change feed and stored in SQL.
-const KEPT_BYTE: u64 = 4;
+const STORED_BYTE_FUEL: u64 = 4;
 
 // The flags of a scan. Those of the upper bound are shifted.
 const HAS_BOUND: u32 = 1;
@@ -101,9 +101,9 @@ impl Buffers {
         Ok(json)
     }
 
-    fn keep(&mut self, label: &str, bytes: Bytes<'_>, bytes_max: usize) -> Result<Json, Stop> {
+    fn decode_to_store(&mut self, label: &str, bytes: Bytes<'_>, bytes_max: usize) -> Result<Json, Stop> {
         let json = self.decode(label, bytes, bytes_max)?;
-        self.fuel += KEPT_BYTE * json.as_str().len() as u64;
+        self.fuel += STORED_BYTE_FUEL * json.as_str().len() as u64;
         Ok(json)
     }
 
@@ -133,15 +133,15 @@ impl Buffers {
         flags: u32,
         limit: u32,
     ) -> Result<Range, Stop> {
-        let equal = self.keep("a scan's condition", equal, TASK_BYTES_MAX)?;
-        let no_list = |_| {
+        let equal = self.decode_to_store("a scan's condition", equal, TASK_BYTES_MAX)?;
+        let not_a_list = |_| {
             failure(
                 Cause::Interface,
                 "a scan's `equal` is not a list".to_owned(),
             )
         };
         Ok(Range {
-            equal: serde_json::from_str(equal.as_str()).map_err(no_list)?,
+            equal: serde_json::from_str(equal.as_str()).map_err(not_a_list)?,
             lower: self.edge(lower, flags)?,
             upper: self.edge(upper, flags >> UPPER_SHIFT)?,
             after: (!after.is_empty()).then(|| String::from_utf8_lossy(after).into_owned()),
@@ -153,7 +153,7 @@ impl Buffers {
 
 fn input(frame: &Frame, buffers: &mut Buffers) -> Result<i32, Stop> {
     let text = &frame.inputs().input;
-    // Blanks take time too, and are not in the result.
+    // Whitespace takes time to parse, but is not in the result, whose bytes are charged.
     buffers.fuel += text.len() as u64 / 4;
     buffers.respond(|result| {
         result.json(text).map_err(|reason| Outcome::Rejected {
@@ -180,7 +180,7 @@ fn put(
     {
         return Ok(());
     }
-    buffers.fuel += EFFECT + KEPT_BYTE * (key.len() + value.as_str().len()) as u64;
+    buffers.fuel += EFFECT + STORED_BYTE_FUEL * (key.len() + value.as_str().len()) as u64;
     frame.put(buffers.full_key(collection, key), value)
 }
 
@@ -261,20 +261,20 @@ pub(super) fn define(linker: &mut Linker<Host>) -> Result<(), Error> {
             let range = buffers.range([equal, lower, upper, after], flags, limit)?;
             buffers.respond_batch(&frame.scan_index(index, &range)?)
         };
-        EFFECT emit(name a, data b) => frame.emit(name, buffers.keep("an event", data, PAYLOAD_BYTES_MAX)?);
-        EFFECT webhook(name a, data b) => frame.webhook(name, buffers.keep("a webhook", data, PAYLOAD_BYTES_MAX)?);
+        EFFECT emit(name a, data b) => frame.emit(name, buffers.decode_to_store("an event", data, PAYLOAD_BYTES_MAX)?);
+        EFFECT webhook(name a, data b) => frame.webhook(name, buffers.decode_to_store("a webhook", data, PAYLOAD_BYTES_MAX)?);
         EFFECT set_timer(name a, key b, input c; at: u64) =>
-            frame.set_timer(name, key, buffers.keep("a timer's input", input, TASK_BYTES_MAX)?, at);
+            frame.set_timer(name, key, buffers.decode_to_store("a timer's input", input, TASK_BYTES_MAX)?, at);
         EFFECT send(entity a, id b, name c, input d) =>
-            frame.send(entity, id, name, buffers.keep("a message", input, TASK_BYTES_MAX)?);
+            frame.send(entity, id, name, buffers.decode_to_store("a message", input, TASK_BYTES_MAX)?);
         EFFECT request(entity a, id b, name c, input d, reply e, context f; timeout_ms: u64) => {
-            let input = buffers.keep("a request", input, TASK_BYTES_MAX)?;
-            let context = buffers.keep("a request's context", context, TASK_BYTES_MAX)?;
+            let input = buffers.decode_to_store("a request", input, TASK_BYTES_MAX)?;
+            let context = buffers.decode_to_store("a request's context", context, TASK_BYTES_MAX)?;
             frame.request(entity, id, name, input, reply, context, timeout_ms)
         };
         EFFECT call_service(name a, method b, path c, input d, reply e, context f; timeout_ms: u64) => {
-            let input = buffers.keep("a request", input, PAYLOAD_BYTES_MAX)?;
-            let context = buffers.keep("a request's context", context, TASK_BYTES_MAX)?;
+            let input = buffers.decode_to_store("a request", input, PAYLOAD_BYTES_MAX)?;
+            let context = buffers.decode_to_store("a request's context", context, TASK_BYTES_MAX)?;
             let route = if path.is_empty() { method.to_vec() } else { [method, path].join(&b' ') };
             frame.call_service(name, &route, input, reply, context, timeout_ms)
         };

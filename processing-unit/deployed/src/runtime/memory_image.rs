@@ -13,7 +13,7 @@ pub(super) struct MemoryImage {
 }
 
 impl MemoryImage {
-    pub(super) fn of(memory: &[u8]) -> Self {
+    pub(super) fn capture(memory: &[u8]) -> Self {
         let is_data = |block: &[u8]| *block != [0; BLOCK_BYTES];
         let blocks = || memory.chunks(BLOCK_BYTES);
         let data_start = blocks().position(is_data).unwrap_or(0) * BLOCK_BYTES;
@@ -79,7 +79,7 @@ mod tests {
                 .iter()
                 .flat_map(|byte| [*byte; BLOCK_BYTES])
                 .collect();
-            let (image, mut memory) = (MemoryImage::of(&initial), vec![9; initial.len()]);
+            let (image, mut memory) = (MemoryImage::capture(&initial), vec![9; initial.len()]);
             image.restore(&mut memory, 0..initial.len());
             assert_eq!(memory, initial);
             memory.fill(9);

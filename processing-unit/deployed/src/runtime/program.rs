@@ -30,7 +30,7 @@ const INIT_FUEL_MAX: u64 = 1_000_000_000;
 const RESET_BYTES_PER_FUEL: usize = 32;
 /// Memory cannot shrink, so a call that has grown it pays for a new instance: one unit for this many bytes of the module.
 const INSTANCE_BYTES_PER_FUEL: usize = 8;
-/// One for the log, one for queries, and for each a row migration inside a call.
+/// One instance applies the log and one answers queries. Each may need another for a row migration inside a call.
 const IDLE_INSTANCES_MAX: usize = 4;
 /// Instances of interface 1 with a larger initial memory are not kept.
 const IDLE_MEMORY_BYTES_MAX: usize = 2 << 20;
@@ -251,7 +251,7 @@ impl Compiled {
             initial_globals: globals.map(|one| (one, one.get(&store))).collect(),
             initial_memory: Arc::clone(
                 self.initial_memory
-                    .get_or_init(|| Arc::new(MemoryImage::of(memory.data(&store)))),
+                    .get_or_init(|| Arc::new(MemoryImage::capture(memory.data(&store)))),
             ),
             store,
             memory,
@@ -305,7 +305,7 @@ impl Instance {
         }
     }
 
-    /// The texts are replicated, so they never quote the interpreter.
+    /// The error messages are replicated, so they never quote the interpreter.
     fn trap(&self, error: &wasmi::Error) -> Failure {
         let text = match (self.stop.get(&self.store).i32(), error.as_trap_code()) {
             (Some(STOP_STACK), _) => {

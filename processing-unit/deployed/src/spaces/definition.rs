@@ -146,13 +146,13 @@ impl SpaceManifest {
         space.check()?;
         let item = |permission| space.roles.item(&name, permission);
         let read = item(Permission::Read)?;
-        let for_readers = |kind, name, index| Item {
+        let readable_item = |kind, name, index| Item {
             kind,
             name,
             index,
             ..read.clone()
         };
-        let listing = for_readers(Kind::Listing, "keys".to_owned(), None);
+        let listing = readable_item(Kind::Listing, "keys".to_owned(), None);
         let mut items = vec![
             read.clone(),
             item(Permission::Write)?,
@@ -173,7 +173,7 @@ impl SpaceManifest {
                 path,
                 order: Order::Plain,
             });
-            for_readers(
+            readable_item(
                 Kind::Index,
                 paths.join(","),
                 Some(Index {
@@ -217,7 +217,7 @@ impl Definition {
         if let Some(schema) = self.compile()?
             && ["null", "{}"]
                 .iter()
-                .any(|tiny| schema.check(tiny).1 == CALL_FUEL_MAX)
+                .any(|sample| schema.check(sample).1 == CALL_FUEL_MAX)
         {
             return Err("the schema refers to itself without end: check each `$ref`".to_owned());
         }
@@ -303,7 +303,7 @@ pub struct Space {
     pub name: String,
     /// As the operator has written it.
     pub definition: Definition,
-    /// Has the indexes, each named by its fields.
+    /// The space's only entity type. Its items are the permissions, the listing, and the indexes, each named by its fields.
     pub entity: EntityType,
     schema: Option<Schema>,
 }

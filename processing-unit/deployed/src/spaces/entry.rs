@@ -28,7 +28,7 @@ pub fn group_of(key: &str) -> Option<&str> {
 /// A checked key within one space.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Key {
-    /// As the caller has written it.
+    /// The key as the caller sent it.
     pub text: String,
     /// The partition key. Those of one group lie in one slot.
     pub id: Uuid,
@@ -44,7 +44,7 @@ impl Key {
         })
     }
 
-    /// Only the partition key.
+    /// Validates a key, and returns its partition key.
     ///
     /// # Errors
     /// As [`Self::new`].
@@ -79,10 +79,10 @@ pub struct Entry {
     /// From this time on, the entry is absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
-    /// Until this time, it cannot be taken.
+    /// The end of the lease. Until then the entry cannot be taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leased_until: Option<Timestamp>,
-    /// How often it was leased.
+    /// The number of times that the entry was leased.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub deliveries: u32,
 }
@@ -173,9 +173,9 @@ pub enum Reason {
     Deleted,
     /// A take without a lease.
     Taken,
-    /// The taker has finished.
+    /// The taker has acknowledged the entry, which deletes it.
     Acknowledged,
-    /// The lifetime has run out.
+    /// The TTL has run out.
     Expired,
     /// The space is being dropped.
     Dropped,

@@ -18,12 +18,12 @@ use crate::ordering::{Bounds, Edge, Field, Index, cursor, entry_of, extract, tag
 /// Stands for a missing field after the first, so that a query on the leading fields still finds the entry.
 const MISSING: u8 = 0;
 /// Sorts after every tag and every byte of UTF-8.
-pub(super) const LAST: u8 = u8::MAX;
+pub(super) const MAX_BYTE: u8 = u8::MAX;
 
 /// Selects entries. The default selects all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Filter {
-    /// The start of the keys. A group is the prefix `{group}`.
+    /// The key prefix. A group is the prefix `{group}`.
     pub prefix: String,
     /// By the fields' dotted paths.
     pub conditions: BTreeMap<String, Condition>,
@@ -124,7 +124,7 @@ impl Filter {
         if self.conditions.is_empty() {
             return Ok(Plan {
                 index: None,
-                bounds: starting_with(self.prefix.as_bytes()),
+                bounds: prefix_range(self.prefix.as_bytes()),
             });
         }
         let paths = self.conditions.keys().map(String::as_str);
@@ -170,12 +170,12 @@ impl Filter {
             }
         }
         equal.extend(self.prefix.bytes());
-        Ok(starting_with(&equal))
+        Ok(prefix_range(&equal))
     }
 }
 
-pub(super) fn starting_with(prefix: &[u8]) -> Bounds {
-    prefix.to_vec()..[prefix, &[LAST]].concat()
+pub(super) fn prefix_range(prefix: &[u8]) -> Bounds {
+    prefix.to_vec()..[prefix, &[MAX_BYTE]].concat()
 }
 
 fn between(equal: &[u8], field: &Field, edges: [&Option<Edge>; 2]) -> Result<Bounds, String> {
@@ -184,16 +184,16 @@ fn between(equal: &[u8], field: &Field, edges: [&Option<Edge>; 2]) -> Result<Bou
         let Some(edge) = edge else { continue };
         let end = ends[side].insert(equal.to_vec());
         field.encode(edge.value.as_str(), end)?;
-        let own = tags_of_type(end[equal.len()]);
-        if *tags.get_or_insert(own) != own {
+        let edge_tags = tags_of_type(end[equal.len()]);
+        if *tags.get_or_insert(edge_tags) != edge_tags {
             return Err(format!(
                 "give both ends of the range of `{}` the same type",
                 field.path
             ));
         }
-        end.extend((edge.inclusive == (side == 1)).then_some(LAST));
+        end.extend((edge.inclusive == (side == 1)).then_some(MAX_BYTE));
     }
-    let tags = tags.unwrap_or([MISSING + 1, LAST]);
+    let tags = tags.unwrap_or([MISSING + 1, MAX_BYTE]);
     let [start, end] = [0, 1].map(|side| {
         ends[side]
             .take()
@@ -278,10 +278,10 @@ impl Plan {
 /// An entry in a [`Page`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PageRow {
-    /// Orders the page.
+    /// The sort key.
     #[serde(with = "serde_bytes")]
     pub position: Vec<u8>,
-    /// It has not expired.
+    /// Never an expired entry.
     pub entry: Entry,
 }
 
@@ -305,16 +305,16 @@ impl Page {
         !self.has_more
     }
 
-    /// Merges the pages of all partitions. The result ends with the first unfinished page at the latest, since that partition
-    /// may have entries before the others' later ones.
+    /// Merges the pages of all partitions. The result never passes the last row of a page with `has_more`, because that
+    /// partition's next entries may sort before the remaining rows of the other pages.
     pub fn merge(pages: impl IntoIterator<Item = Self>, reverse: bool, limit: u32) -> Self {
         let mut rows = Vec::new();
         for page in pages {
-            let cut = page.has_more.then_some(page.rows.len());
+            let partial_len = page.has_more.then_some(page.rows.len());
             rows.extend(
                 page.rows
                     .into_iter()
-                    .zip((1..).map(|count| Some(count) == cut)),
+                    .zip((1..).map(|count| Some(count) == partial_len)),
             );
         }
         rows.sort_by(|(a, _), (b, _)| a.position.cmp(&b.position));
@@ -322,8 +322,8 @@ impl Page {
             rows.reverse();
         }
         let (mut merged, mut bytes) = (Self::default(), 0);
-        for (row, is_cut) in rows {
-            if !merged.push(row, limit, &mut bytes) || is_cut {
+        for (row, ends_partial_page) in rows {
+            if !merged.push(row, limit, &mut bytes) || ends_partial_page {
                 merged.has_more = true;
                 break;
             }

@@ -57,7 +57,7 @@ struct Block {
     cells: [Cell; BLOCK_CELLS],
     /// Each cell's key and short value, without gaps.
     text: String,
-    /// By cell. It is empty until the first long value.
+    /// Indexed by cell. The list is empty until the first long value.
     long_values: Vec<Option<Json>>,
 }
 
@@ -108,7 +108,7 @@ pub(super) struct Heap {
     /// `None` for a block without records.
     blocks: CowVec<Option<Arc<Block>>>,
     /// The blocks with a vacant cell. The lowest is filled first, so that the others can drain.
-    with_room: BTreeSet<usize>,
+    free_list: BTreeSet<usize>,
 }
 
 impl Heap {
@@ -116,7 +116,7 @@ impl Heap {
     pub(super) fn view(&self) -> Self {
         Self {
             blocks: self.blocks.clone(),
-            with_room: BTreeSet::new(),
+            free_list: BTreeSet::new(),
         }
     }
 
@@ -126,12 +126,12 @@ impl Heap {
         (block.expect("a handle names a stored record"), at)
     }
 
-    fn place(&mut self, number: usize) -> &mut Option<Arc<Block>> {
+    fn block_entry(&mut self, number: usize) -> &mut Option<Arc<Block>> {
         self.blocks.get_mut(number).expect("the list never shrinks")
     }
 
     fn block_mut(&mut self, number: usize) -> &mut Block {
-        Arc::make_mut(self.place(number).get_or_insert_default())
+        Arc::make_mut(self.block_entry(number).get_or_insert_default())
     }
 
     fn id(&self, handle: Handle) -> Uuid {
@@ -171,17 +171,17 @@ impl Heap {
 
     /// The key must have 1 to [`ID_BYTES_MAX`] bytes.
     pub(super) fn insert(&mut self, record: Record<'_>) -> Handle {
-        let number = self.with_room.first().copied().unwrap_or(self.blocks.len());
+        let number = self.free_list.first().copied().unwrap_or(self.blocks.len());
         if number == self.blocks.len() {
             self.blocks.push(None);
-            self.with_room.insert(number);
+            self.free_list.insert(number);
         }
         let at = self.block_mut(number).vacancy();
         let address = number * BLOCK_CELLS + at.expect("the block has room");
         let handle = Handle(u32::try_from(address).expect("a table has fewer than 2^32 records"));
         self.replace(handle, record);
         if self.block_mut(number).vacancy().is_none() {
-            self.with_room.remove(&number);
+            self.free_list.remove(&number);
         }
         handle
     }
@@ -209,9 +209,9 @@ impl Heap {
         let block = self.block_mut(number);
         block.set_texts(at, "", "", None);
         if block.text.is_empty() {
-            *self.place(number) = None;
+            *self.block_entry(number) = None;
         }
-        self.with_room.insert(number);
+        self.free_list.insert(number);
     }
 }
 
@@ -232,10 +232,10 @@ impl Directory {
             let by_prefix = prefix.cmp(&prefix_of(id));
             by_prefix.then_with(|| heap.id(*handle).cmp(&id))
         };
-        let Some(later) = self.0.get(1..) else {
+        let Some(after_first) = self.0.get(1..) else {
             return (0, Err(0));
         };
-        let run = later.partition_point(|run| compare(&run[0]).is_le());
+        let run = after_first.partition_point(|run| compare(&run[0]).is_le());
         (run, self.0[run].binary_search_by(compare))
     }
 

@@ -4,21 +4,21 @@ use grid_core::Timestamp;
 
 use super::definition::Space;
 use super::entry::Reason;
-use super::filter::{LAST, starting_with};
+use super::filter::{MAX_BYTE, prefix_range};
 use super::record::{Header, NEVER, Record};
-use super::table::{BYTES_PER_FUEL, CHANGE_FUEL, Coverage, IndexTree, Step, Table, Work};
-use super::tree::Wanted;
+use super::table::{BYTES_PER_FUEL, CHANGE_FUEL, Coverage, IndexTree, Mutation, Table, Work};
+use super::tree::Predicate;
 
 /// A slice ends once it has used this much fuel, which pays for about 90 small entries.
 const SLICE_FUEL: u64 = 50_000;
-/// A full slice counts this many times, so a backlog gets one slice in 20 ms. All partitions usually have theirs at once, on the
-/// same cores as the requests.
+/// Multiplies the fuel of a full slice, so a backlog gets one slice in 20 ms. All partitions usually have a backlog at once,
+/// and share their cores with requests.
 const BACKLOG_WEIGHT: u64 = 8;
 /// While memory is full, filling an index is tried again after this long.
 const PAUSE_MS: u64 = 1_000;
 
 impl Table {
-    /// Follows a deployment. `None` drops the space.
+    /// Applies a deployed definition. `None` drops the space.
     pub(super) fn adopt(&mut self, space: Option<&Space>) {
         self.settings.is_dropped = space.is_none();
         let Some(space) = space else {
@@ -33,7 +33,7 @@ impl Table {
                     None => IndexTree::new(Coverage {
                         index: index.clone(),
                         end: if self.len == 0 {
-                            vec![LAST]
+                            vec![MAX_BYTE]
                         } else {
                             Vec::new()
                         },
@@ -64,18 +64,18 @@ impl Table {
         }
     }
 
-    fn first(&self, wanted: Wanted) -> Option<Record<'_>> {
-        let all = starting_with(&[]);
-        let handle = self.keys.range(&self.heap, &all, wanted, false).next()?;
+    fn first(&self, predicate: Predicate) -> Option<Record<'_>> {
+        let all = prefix_range(&[]);
+        let handle = self.keys.range(&self.heap, &all, predicate, false).next()?;
         Some(self.heap.get(*handle))
     }
 
-    /// Ends a slice of the leases and entries whose time is over. In a dropped space, that is all entries.
+    /// Ends lapsed leases and removes expired entries, for one slice of fuel. In a dropped space, every entry is removed.
     pub(crate) fn expire(&mut self, work: &mut Work<'_>) {
         let now = work.clock.now;
-        let (wanted, reason) = match self.settings.is_dropped {
-            true => (Wanted::All, Reason::Dropped),
-            false => (Wanted::Expired(now), Reason::Expired),
+        let (predicate, reason) = match self.settings.is_dropped {
+            true => (Predicate::All, Reason::Dropped),
+            false => (Predicate::Expired(now), Reason::Expired),
         };
         while work.fuel < SLICE_FUEL {
             // Leases come first, because takers wait for them.
@@ -84,31 +84,31 @@ impl Table {
                 .first()
                 .filter(|(at, _)| *at <= now)
                 .and_then(|(_, id)| self.get(*id));
-            let step = match lapsed.or_else(|| self.first(wanted)) {
+            let mutation = match lapsed.or_else(|| self.first(predicate)) {
                 Some(record) if record.is_live(now) && !self.settings.is_dropped => {
                     let header = Header {
                         leased_until: Timestamp::ZERO,
                         ..record.header
                     };
-                    Step::set_header(record, header, Reason::Lapsed)
+                    Mutation::set_header(record, header, Reason::Lapsed)
                 }
-                Some(record) => Step::remove(record, reason, work.clock),
+                Some(record) => Mutation::remove(record, reason, work.clock),
                 None => return,
             };
-            self.commit(work, step);
+            self.commit(work, mutation);
         }
         work.fuel *= BACKLOG_WEIGHT;
     }
 
-    /// Removes expired entries down to this count. Writers are faster than [`Self::expire`], and would otherwise fill the space.
+    /// Removes expired entries until `len` remain. Writers are faster than [`Self::expire`], and would otherwise fill the space.
     pub(super) fn reclaim(&mut self, work: &mut Work<'_>, len: u64) {
         let now = work.clock.now;
         while self.len > len && self.keys.first_expiry().is_some_and(|at| at <= now) {
-            let Some(record) = self.first(Wanted::Expired(now)) else {
+            let Some(record) = self.first(Predicate::Expired(now)) else {
                 return;
             };
-            let step = Step::remove(record, Reason::Expired, work.clock);
-            self.commit(work, step);
+            let mutation = Mutation::remove(record, Reason::Expired, work.clock);
+            self.commit(work, mutation);
         }
     }
 
@@ -129,18 +129,18 @@ impl Table {
             return;
         };
         let index = &mut self.indexes[at];
-        let (fills, end) = (index.coverage.is_declared, index.coverage.end.clone());
-        if fills && work.is_memory_full {
+        let (is_filling, end) = (index.coverage.is_declared, index.coverage.end.clone());
+        if is_filling && work.is_memory_full {
             self.settings.paused_until = work.clock.now + PAUSE_MS;
             return;
         }
-        let rest = if fills {
-            end..vec![LAST]
+        let rest = if is_filling {
+            end..vec![MAX_BYTE]
         } else {
             Vec::new()..end
         };
-        for &handle in self.keys.range(&self.heap, &rest, Wanted::All, !fills) {
-            match fills {
+        for &handle in self.keys.range(&self.heap, &rest, Predicate::All, !is_filling) {
+            match is_filling {
                 true => index.add(&self.heap, handle),
                 false => index.remove(&self.heap, handle),
             }
@@ -148,13 +148,13 @@ impl Table {
             work.fuel += CHANGE_FUEL + record.size() / BYTES_PER_FUEL;
             if work.fuel >= SLICE_FUEL {
                 // A key followed by NUL is the lowest key above it.
-                index.coverage.end = record.key.bytes().chain(fills.then_some(0)).collect();
+                index.coverage.end = record.key.bytes().chain(is_filling.then_some(0)).collect();
                 work.fuel *= BACKLOG_WEIGHT;
                 return;
             }
         }
-        match fills {
-            true => index.coverage.end = vec![LAST],
+        match is_filling {
+            true => index.coverage.end = vec![MAX_BYTE],
             false => drop(self.indexes.remove(at)),
         }
     }

@@ -30,7 +30,7 @@ pub struct Command {
     pub space: String,
     /// The partition checks the roles.
     pub caller: Caller,
-    /// The content.
+    /// An operation, a batch or a take.
     pub action: Action,
 }
 
@@ -48,9 +48,9 @@ pub enum Action {
 /// An operation on one entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
-    /// The entry.
+    /// The key of the entry to change.
     pub key: Key,
-    /// Unless it holds, the result is [`Code::VersionConflict`].
+    /// If this precondition fails, the result is [`Code::VersionConflict`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub condition: Option<Precondition>,
     /// The change.
@@ -81,11 +81,11 @@ impl Precondition {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum Edit {
-    /// Replaces the value, and starts a new lifetime: `ttl_ms`, or the space's default.
+    /// Replaces the value, and restarts the TTL: `ttl_ms`, or the space's default.
     Write { value: Json, ttl_ms: Option<u64> },
-    /// Merges an RFC 7396 patch into an existing entry. Without `ttl_ms`, its deadline stays.
+    /// Merges an RFC 7396 patch into an existing entry. Without `ttl_ms`, its expiry time stays.
     Patch { patch: Json, ttl_ms: Option<u64> },
-    /// Adds exactly to the value, or to the field at a dotted path. A missing entry or field starts at 0. `ttl_ms` applies
+    /// Adds without rounding to the value, or to the field at a dotted path. A missing entry or field starts at 0. `ttl_ms` applies
     /// only to a new entry.
     Increment {
         field: Option<String>,
@@ -100,7 +100,7 @@ pub enum Edit {
     Ack { version: u64 },
     /// Lets the lease end `lease_ms` from now. The version stays.
     Renew { version: u64, lease_ms: u64 },
-    /// Ends the lease, and puts the entry behind those that are waiting.
+    /// Ends the lease, and moves the entry to the back of the queue.
     Release { version: u64 },
 }
 
@@ -259,7 +259,7 @@ pub struct Query {
     pub caller: Caller,
     /// The gateway's time, only for a stale read: a replica that is cut off must not serve expired entries.
     pub stale_at: Option<Timestamp>,
-    /// The content.
+    /// A lookup, a page or a peek.
     pub read: Read,
 }
 
@@ -315,6 +315,6 @@ pub enum Found {
     Entries(Vec<Option<Entry>>),
     /// Combine the partitions' pages with [`Page::merge`].
     Page(Page),
-    /// The rank of the next entry. Among partitions, the lowest rank is the fairest choice.
+    /// The rank of the next entry: its indexed values, then its arrival. Among partitions, the lowest rank is the fairest choice.
     Peek(Option<Vec<u8>>),
 }

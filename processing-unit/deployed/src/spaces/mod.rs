@@ -6,7 +6,7 @@
 //!   Query ────► reads ────────────┘
 //! ```
 //!
-//! Deployment, limits, scheduling and SQL records are those of units. An entry is a `Record` instead of an entity, which needs
+//! Deployment, limits, scheduling and SQL records are those of units. An entry is a `Record`, because an entity would need
 //! several times the memory for its cells, totals and listing.
 //!
 //! Invariants: a partition never repeats a version; each change of a record emits one [`EntryChange`]; an expiry or the end of a

@@ -13,14 +13,14 @@ use super::record::Record;
 use super::table::{Clock, Coverage, Settings, SlotRecords, Table};
 use crate::limits::ID_BYTES_MAX;
 
-/// The state in the home slot.
-type Home = (Clock, Vec<(String, Settings, Vec<Coverage>)>);
+/// The partition-wide state, which a snapshot stores in the home slot.
+type HomeState = (Clock, Vec<(String, Settings, Vec<Coverage>)>);
 /// A slot's part of a snapshot, with the records of each space.
-type Encoded<'a, H> = (Option<H>, Vec<(&'a str, Vec<Record<'a>>)>);
+type SlotSnapshot<'a, H> = (Option<H>, Vec<(&'a str, Vec<Record<'a>>)>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Spaces {
-    /// It outlasts every space, so a new space of the same name repeats no version.
+    /// The clock outlasts every space, so a new space of the same name repeats no version.
     clock: Clock,
     tables: BTreeMap<String, Table>,
 }
@@ -34,23 +34,23 @@ impl Spaces {
         self.tables.get(name)
     }
 
-    /// Begins to work on a space in the log entry with this time.
+    /// Returns a space's table for writing, and advances the clock to the log entry's time.
     pub(crate) fn open(&mut self, name: &str, now: Timestamp) -> Option<(&mut Table, &mut Clock)> {
         let table = self.tables.get_mut(name)?;
         self.clock.now = self.clock.now.max(now);
         Some((table, &mut self.clock))
     }
 
-    fn add(&mut self, name: &str) -> &mut Table {
+    fn get_or_create(&mut self, name: &str) -> &mut Table {
         self.tables
             .entry(name.to_owned())
             .or_insert_with(|| Table::new(name))
     }
 
-    /// Follows a change of a unit's active version.
+    /// Applies the definition of a unit's new active version. `None` drops the space, if there is one.
     pub(crate) fn adopt(&mut self, name: &str, space: Option<&Space>) {
         if space.is_some() || self.tables.contains_key(name) {
-            self.add(name).adopt(space);
+            self.get_or_create(name).adopt(space);
         }
     }
 
@@ -58,7 +58,7 @@ impl Spaces {
         self.tables.remove(name);
     }
 
-    /// A slot's entries in the order of their partition keys, each with its space. Like SQL, it has the expired ones until their
+    /// A slot's entries in the order of their partition keys, each with its space. As in SQL, expired entries remain until their
     /// removal is emitted.
     pub(crate) fn entries(
         &self,
@@ -98,11 +98,11 @@ impl Spaces {
 
     /// Returns the remaining bytes.
     pub(crate) fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
-        let ((home, spaces), rest): (Encoded<'_, Home>, _) = codec::decode_borrowed_prefix(bytes)?;
+        let ((home, spaces), rest): (SlotSnapshot<'_, HomeState>, _) = codec::decode_borrowed_prefix(bytes)?;
         if let Some((clock, all)) = home {
             self.clock = clock;
             for (name, settings, indexes) in all {
-                let table = self.add(&name);
+                let table = self.get_or_create(&name);
                 table.settings = settings;
                 indexes
                     .into_iter()
@@ -112,7 +112,7 @@ impl Spaces {
         for (name, records) in spaces {
             let invalid =
                 || CodecError::Decode(format!("an entry of the space `{name}` is invalid"));
-            let table = self.add(name);
+            let table = self.get_or_create(name);
             for record in records {
                 if !(1..=ID_BYTES_MAX).contains(&record.key.len()) {
                     return Err(invalid());
@@ -137,7 +137,7 @@ impl Spaces {
 /// An immutable view of a partition's spaces.
 #[derive(Debug)]
 pub(crate) struct SpacesView {
-    home: Home,
+    home: HomeState,
     /// For each space in `home`.
     records: Vec<(SlotMap<SlotRecords>, Heap)>,
 }
@@ -151,7 +151,7 @@ impl SpacesView {
             .map(|(slot, _)| slot)
     }
 
-    /// False for every slot of a partition that never had a space.
+    /// Whether the slot has data to encode. Always false in a partition that never had a space.
     pub(crate) fn has(&self, slot: Slot, is_home: bool) -> bool {
         (is_home && (self.home.0 != Clock::default() || !self.records.is_empty()))
             || self
@@ -178,7 +178,7 @@ impl SpacesView {
                         handles.map(|handle| heap.get(handle)).collect(),
                     ))
                 });
-        let encoded: Encoded<'_, &Home> = (is_home.then_some(&self.home), spaces.collect());
+        let encoded: SlotSnapshot<'_, &HomeState> = (is_home.then_some(&self.home), spaces.collect());
         codec::encode_into(&encoded, out)
     }
 }

@@ -4,13 +4,13 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::definition::{ENTRY_TYPE, Permission, Space};
-use super::filter::{Filter, Page, PageRow, Plan, starting_with};
+use super::filter::{Filter, Page, PageRow, Plan, prefix_range};
 use super::heap::Heap;
 use super::messages::{Answer, Caller, Found, Query, Read, Source};
 use super::record::Record;
 use super::rejection::{Code, Rejection};
 use super::table::Table;
-use super::tree::{Indexed, Item, Tree, Wanted};
+use super::tree::{Indexed, Item, Tree, Predicate};
 use crate::limits::FIND_ROWS_MAX;
 use crate::ordering::Index;
 use crate::status::{IndexStatus, UnitStatus};
@@ -27,7 +27,7 @@ pub(super) fn admit(
     admitted.map_err(|message| Code::Forbidden.with(message))
 }
 
-fn name_of(index: &Index) -> String {
+fn index_name(index: &Index) -> String {
     let paths: Vec<_> = index
         .fields
         .iter()
@@ -62,15 +62,15 @@ fn candidate<'a>(
     now: Timestamp,
 ) -> Option<Candidate<'a>> {
     let first = tree
-        .range(heap, &plan.bounds, Wanted::Available(now), false)
+        .range(heap, &plan.bounds, Predicate::Available(now), false)
         .next()?;
     let values = first
         .position(heap)
         .strip_suffix(heap.key(first.handle()))?;
-    let equals = first.position(heap).to_vec()..starting_with(values).end.min(plan.bounds.end);
-    // While the removal of expired entries lags, they hide the oldest live one. The key decides then.
+    let same_values = first.position(heap).to_vec()..prefix_range(values).end.min(plan.bounds.end);
+    // While the removal of expired entries lags, they hide the oldest live one. The lowest key is taken instead.
     let oldest = tree
-        .oldest(heap, &equals)
+        .oldest(heap, &same_values)
         .filter(|item| heap.get(item.handle()).is_live(now));
     Some((values, heap.get(oldest.unwrap_or(first).handle())))
 }
@@ -87,7 +87,7 @@ impl Table {
             Some(index) => Ok((plan, Some(&index.tree))),
             None => Err(Code::Busy.with(format!(
                 "the index `{}` is still being filled: try again later",
-                name_of(chosen)
+                index_name(chosen)
             ))),
         }
     }
@@ -140,7 +140,7 @@ impl Table {
                 if let Some(cursor) = after {
                     plan.resume(cursor, *reverse)?;
                 }
-                let (heap, bounds, live) = (&self.heap, &plan.bounds, Wanted::Live(now));
+                let (heap, bounds, live) = (&self.heap, &plan.bounds, Predicate::Live(now));
                 Ok(Found::Page(match index {
                     Some(index) => {
                         page(heap, index.range(heap, bounds, live, *reverse), *limit, now)
@@ -175,7 +175,7 @@ impl Table {
                 skipped: index.skipped,
             };
             (
-                format!("{ENTRY_TYPE}/{}", name_of(&index.coverage.index)),
+                format!("{ENTRY_TYPE}/{}", index_name(&index.coverage.index)),
                 status,
             )
         });

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::entry::Entry;
 use crate::json::Json;
 
-/// The deadline of an entry without a lifetime.
+/// The expiry time of an entry without a TTL.
 pub(super) const NEVER: Timestamp = Timestamp::from_millis((1 << 48) - 1);
 /// An entry's logical size beyond its key and value. It allows for the allocator's rounding and for vacant cells.
 const OVERHEAD_BYTES: u64 = 168;
@@ -15,7 +15,7 @@ const OVERHEAD_BYTES: u64 = 168;
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Header {
     pub(super) version: u64,
-    /// Its place among the entries to take: the version at its creation or last release.
+    /// The entry's position in the queue for takes: the version at its creation or last release.
     pub(super) arrival: u64,
     pub(super) expires_at: Timestamp,
     /// Zero without a lease.

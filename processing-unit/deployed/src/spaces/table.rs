@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::entry::{EntryChange, Reason, feed_key};
-use super::filter::{LAST, position, starting_with};
+use super::filter::{MAX_BYTE, position, prefix_range};
 use super::heap::{Directory, Handle, Heap};
 use super::record::{Header, NEVER, Record};
-use super::tree::{Indexed, Item, Summary, Tree, Wanted};
+use super::tree::{Indexed, Item, Summary, Tree, Predicate};
 use crate::json::Json;
 use crate::ordering::{Index, extract};
 
@@ -21,7 +21,7 @@ const INDEXED_OVERHEAD_BYTES: u64 = 88;
 pub(super) const CHANGE_FUEL: u64 = 500;
 /// Scanning or copying this many bytes costs one unit of fuel.
 pub(super) const BYTES_PER_FUEL: u64 = 4;
-/// More than a partition can issue.
+/// More versions than a partition can issue in one millisecond.
 const VERSIONS_PER_MS: u64 = 1_000;
 /// The year 2223. Even after a clock has jumped beyond it, 10^15 versions remain below 2^53.
 const VERSION_MS_MAX: u64 = 8_000_000_000_000;
@@ -29,7 +29,7 @@ const VERSION_MS_MAX: u64 = 8_000_000_000_000;
 /// The log's time and the last version, for all spaces of a partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Clock {
-    /// The time of the last entry that has worked on a space. Every deadline causes one, so reads need no other clock.
+    /// The time of the last log entry for any space. Every deadline causes such an entry, so reads need no other clock.
     pub(super) now: Timestamp,
     last_version: u64,
 }
@@ -43,7 +43,7 @@ impl Clock {
     }
 }
 
-/// A command or a background step while it is applied.
+/// The context in which a command or a background step is applied. `fuel` accumulates its cost.
 pub(crate) struct Work<'a> {
     pub(crate) clock: &'a mut Clock,
     pub(crate) is_memory_full: bool,
@@ -62,11 +62,11 @@ pub(super) struct SlotRecords {
 pub(super) struct Settings {
     pub(super) is_dropped: bool,
     pub(super) is_exported: bool,
-    /// New indexes wait for memory until then.
+    /// The backfill of indexes is paused until this time, because memory was full.
     pub(super) paused_until: Timestamp,
 }
 
-/// An index holds the records whose keys lie below `end`. That grows while the index is declared, and shrinks afterwards.
+/// An index holds the records whose keys lie below `end`. `end` rises during the backfill, and falls after removal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Coverage {
     pub(super) index: Index,
@@ -96,7 +96,7 @@ impl IndexTree {
     }
 
     pub(super) fn is_ready(&self) -> bool {
-        self.coverage.is_declared && self.coverage.end == [LAST]
+        self.coverage.is_declared && self.coverage.end == [MAX_BYTE]
     }
 
     fn covers(&self, record: Record<'_>) -> bool {
@@ -104,7 +104,7 @@ impl IndexTree {
     }
 
     /// Adds a record to the totals, or subtracts it. Returns its position.
-    fn count(&mut self, record: Record<'_>, adjust: fn(&mut u64, u64)) -> Option<Vec<u8>> {
+    fn update_totals(&mut self, record: Record<'_>, adjust: fn(&mut u64, u64)) -> Option<Vec<u8>> {
         let (index, value) = (&self.coverage.index, record.value);
         let Some(position) = position(Some(index), record.key, |path| extract::field(value, path))
         else {
@@ -121,13 +121,13 @@ impl IndexTree {
     }
 
     pub(super) fn add(&mut self, heap: &Heap, handle: Handle) {
-        if let Some(position) = self.count(heap.get(handle), |total, amount| *total += amount) {
+        if let Some(position) = self.update_totals(heap.get(handle), |total, amount| *total += amount) {
             self.tree.insert(heap, (position[..].into(), handle));
         }
     }
 
     pub(super) fn remove(&mut self, heap: &Heap, handle: Handle) {
-        if let Some(position) = self.count(heap.get(handle), |total, amount| *total -= amount) {
+        if let Some(position) = self.update_totals(heap.get(handle), |total, amount| *total -= amount) {
             self.tree.remove(heap, &position);
         }
     }
@@ -135,7 +135,7 @@ impl IndexTree {
 
 /// A change of one record, with the content of its change event.
 #[derive(Clone)]
-pub(super) struct Step {
+pub(super) struct Mutation {
     pub(super) id: Uuid,
     pub(super) header: Header,
     pub(super) key: String,
@@ -143,7 +143,7 @@ pub(super) struct Step {
     pub(super) reason: Reason,
 }
 
-impl Step {
+impl Mutation {
     pub(super) fn set_header(record: Record<'_>, header: Header, reason: Reason) -> Self {
         Self {
             id: record.id,
@@ -273,20 +273,20 @@ impl Table {
         self.set(record.id, self.find(record.id), Some(record));
     }
 
-    /// Applies a step, and emits its change event.
-    pub(super) fn commit(&mut self, work: &mut Work<'_>, step: Step) {
-        let (handle, new) = (self.find(step.id), step.result());
+    /// Applies a mutation, and emits its change event.
+    pub(super) fn commit(&mut self, work: &mut Work<'_>, mutation: Mutation) {
+        let (handle, new) = (self.find(mutation.id), mutation.result());
         let old = handle.map(|handle| self.heap.get(handle));
         let bytes = new.or(old).map_or(0, Record::size);
         work.fuel += (CHANGE_FUEL + bytes / BYTES_PER_FUEL) * (1 + self.indexes.len() as u64);
         let before = old.map(|old| self.indexed_values(old));
-        self.set(step.id, handle, new);
+        self.set(mutation.id, handle, new);
         (work.emit)(EntryChange {
             space: self.name.clone(),
             feed: self.feed,
-            id: step.id,
-            reason: step.reason,
-            entry: step.header.entry(step.key, step.value, Timestamp::ZERO),
+            id: mutation.id,
+            reason: mutation.reason,
+            entry: mutation.header.entry(mutation.key, mutation.value, Timestamp::ZERO),
             before,
             is_exported: self.settings.is_exported,
         });
@@ -346,20 +346,20 @@ impl Table {
         self.handles()
             .all(|handle| self.heap.header(handle).version <= clock.last_version)
             && (totals(self), &self.leases) == (totals(&rebuilt), &rebuilt.leases)
-            && is_same([&self.keys, &rebuilt.keys], heaps)
+            && trees_match([&self.keys, &rebuilt.keys], heaps)
             && indexes.all(|(a, b)| {
                 (a.entries, a.skipped) == (b.entries, b.skipped)
-                    && is_same([&a.tree, &b.tree], heaps)
+                    && trees_match([&a.tree, &b.tree], heaps)
             })
     }
 }
 
-fn is_same<T: Item>(trees: [&Tree<T>; 2], heaps: [&Heap; 2]) -> bool {
-    let all = starting_with(&[]);
+fn trees_match<T: Item>(trees: [&Tree<T>; 2], heaps: [&Heap; 2]) -> bool {
+    let all = prefix_range(&[]);
     let [found, expected] = [0, 1].map(|side| {
         let heap = heaps[side];
-        let items = trees[side].range(heap, &all, Wanted::All, false);
+        let items = trees[side].range(heap, &all, Predicate::All, false);
         items.map(move |item| (item.position(heap), heap.get(item.handle()).id))
     });
-    trees[0].is_sound(heaps[0]) && found.eq(expected)
+    trees[0].is_valid(heaps[0]) && found.eq(expected)
 }

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::heap::{Directory, Handle, Heap};
 use super::record::{Header, Record};
-use super::tree::{Tree, Wanted};
+use super::tree::{Tree, Predicate};
 
 const KEYS: u64 = 1_500;
 const STEPS: u64 = 6_000;
@@ -72,7 +72,7 @@ impl Stores {
 
     fn check_tree(&self, start: u64, end: u64, now: Timestamp) {
         let Self { heap, tree, .. } = self;
-        assert!(tree.is_sound(heap));
+        assert!(tree.is_valid(heap));
         let bounds = key_of(start).into_bytes()..key_of(end).into_bytes();
         let ids = (Bound::Included(id_of(start)), Bound::Excluded(id_of(end)));
         let inside = self.model.iter().filter(|(id, _)| ids.contains(*id));
@@ -83,7 +83,7 @@ impl Stores {
         assert_eq!(tree.oldest(heap, &bounds).map(arrival), oldest);
         let available = unleased.filter(|header| now < header.expires_at);
         let expected = available.map(|header| header.arrival);
-        let found = |reverse| tree.range(heap, &bounds, Wanted::Available(now), reverse);
+        let found = |reverse| tree.range(heap, &bounds, Predicate::Available(now), reverse);
         assert!(found(false).map(arrival).eq(expected.clone()));
         assert!(found(true).map(arrival).eq(expected.rev()));
     }
@@ -92,7 +92,7 @@ impl Stores {
 #[test]
 fn packed_records_match_a_map_and_views_do_not_see_later_writes() {
     let mut state = 1_u64;
-    let mut below = |limit: u64| {
+    let mut random_below = |limit: u64| {
         state = state
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1);
@@ -103,22 +103,22 @@ fn packed_records_match_a_map_and_views_do_not_see_later_writes() {
         let header = Header {
             version: step,
             arrival: step,
-            expires_at: Timestamp::from_millis(below(100)),
-            leased_until: Timestamp::from_millis(below(2)),
+            expires_at: Timestamp::from_millis(random_below(100)),
+            leased_until: Timestamp::from_millis(random_below(2)),
             deliveries: 0,
         };
         if step >= STEPS {
             stores.remove(step * 7 % KEYS);
-        } else if below(STEPS) < step {
-            stores.remove(below(KEYS));
+        } else if random_below(STEPS) < step {
+            stores.remove(random_below(KEYS));
         } else {
-            let value = format!("\"{step}{}\"", "ü".repeat(below(200) as usize));
-            stores.write(below(KEYS), header, value);
+            let value = format!("\"{step}{}\"", "ü".repeat(random_below(200) as usize));
+            stores.write(random_below(KEYS), header, value);
         }
         if step % 100 == 0 {
-            stores.check_tree(below(KEYS), below(2 * KEYS), header.expires_at);
-            stores.check_records(Bound::Included(id_of(below(KEYS))));
-            stores.check_records(Bound::Excluded(id_of(below(KEYS))));
+            stores.check_tree(random_below(KEYS), random_below(2 * KEYS), header.expires_at);
+            stores.check_records(Bound::Included(id_of(random_below(KEYS))));
+            stores.check_records(Bound::Excluded(id_of(random_below(KEYS))));
             view.check_records(Bound::Unbounded);
             (view.heap, view.directory) = (stores.heap.view(), stores.directory.clone());
             view.model.clone_from(&stores.model);

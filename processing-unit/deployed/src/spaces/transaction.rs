@@ -8,7 +8,7 @@ use super::messages::{Action, Caller, Command, Done, Edit, Operation, Reply, Tak
 use super::reads::admit;
 use super::record::{Header, NEVER, Record};
 use super::rejection::{Code, Rejection};
-use super::table::{BYTES_PER_FUEL, Step, Table, Work};
+use super::table::{BYTES_PER_FUEL, Mutation, Table, Work};
 use super::values::{incremented, patched};
 use crate::json::Json;
 use crate::limits::{BATCH_BYTES_MAX, CALL_FUEL_MAX, GROUP_BYTES_MAX, VALUE_BYTES_MAX};
@@ -30,7 +30,7 @@ impl Table {
             space,
             caller: &command.caller,
             work,
-            steps: Vec::new(),
+            mutations: Vec::new(),
             sizes: (0, 0),
         };
         let done = match &command.action {
@@ -46,8 +46,8 @@ impl Table {
             Action::Take(take) => transaction.take(take)?,
         };
         transaction.check_growth(Slot::of(command.key()), bytes_max)?;
-        for step in transaction.steps {
-            self.commit(work, step);
+        for mutation in transaction.mutations {
+            self.commit(work, mutation);
         }
         self.reclaim(work, len);
         Ok(done)
@@ -59,7 +59,7 @@ struct Transaction<'a, 'b> {
     space: &'a Space,
     caller: &'a Caller,
     work: &'a mut Work<'b>,
-    steps: Vec<Step>,
+    mutations: Vec<Mutation>,
     /// The logical size of the records that the operations replace, and of those that they write.
     sizes: (u64, u64),
 }
@@ -111,9 +111,9 @@ impl Transaction<'_, '_> {
             )));
         }
         let now = self.work.clock.now;
-        let staged = self.steps.iter().rfind(|step| step.id == key.id).cloned();
+        let staged = self.mutations.iter().rfind(|mutation| mutation.id == key.id).cloned();
         let stored = match &staged {
-            Some(step) => step.result(),
+            Some(mutation) => mutation.result(),
             None => self.table.get(key.id),
         };
         let old = stored.filter(|record| record.is_live(now));
@@ -125,15 +125,15 @@ impl Transaction<'_, '_> {
             return Err(conflict(version));
         }
         let mut number = None;
-        let step = self.edit(key, old, edit, &mut number)?;
-        let header = step
+        let mutation = self.edit(key, old, edit, &mut number)?;
+        let header = mutation
             .as_ref()
-            .map_or(old, Step::result)
+            .map_or(old, Mutation::result)
             .map(|record| record.header);
-        if let Some(step) = step {
+        if let Some(mutation) = mutation {
             self.sizes.0 += stored.map_or(0, Record::size);
-            self.sizes.1 += step.result().map_or(0, Record::size);
-            self.steps.push(step);
+            self.sizes.1 += mutation.result().map_or(0, Record::size);
+            self.mutations.push(mutation);
         }
         Ok(Written {
             version: header.map_or(0, |header| header.version),
@@ -150,25 +150,25 @@ impl Transaction<'_, '_> {
         old: Option<Record<'_>>,
         edit: &Edit,
         number: &mut Option<Json>,
-    ) -> Result<Option<Step>, Rejection> {
+    ) -> Result<Option<Mutation>, Rejection> {
         let (now, default_ttl_ms) = (self.work.clock.now, self.space.definition.ttl_ms);
-        let deadline = |ttl_ms: Option<u64>| match ttl_ms.or(default_ttl_ms) {
+        let expiry_for = |ttl_ms: Option<u64>| match ttl_ms.or(default_ttl_ms) {
             None | Some(0) => NEVER,
             Some(ttl_ms) => NEVER.min(now + ttl_ms),
         };
-        let old_deadline = old.map(|old| old.header.expires_at);
+        let old_expiry = old.map(|old| old.header.expires_at);
         Ok(Some(match edit {
             Edit::Write { value, ttl_ms } => {
-                self.write(key, old, value.clone(), deadline(*ttl_ms))?
+                self.write(key, old, value.clone(), expiry_for(*ttl_ms))?
             }
             Edit::Patch { patch, ttl_ms } => {
                 let target = old.ok_or_else(|| {
                     Code::NotFound.with("the entry does not exist: write it first")
                 })?;
                 self.work.fuel += target.size() + patch.as_str().len() as u64;
-                let expires_at = old_deadline
+                let expires_at = old_expiry
                     .filter(|_| ttl_ms.is_none())
-                    .unwrap_or(deadline(*ttl_ms));
+                    .unwrap_or(expiry_for(*ttl_ms));
                 self.write(
                     key,
                     old,
@@ -185,14 +185,14 @@ impl Transaction<'_, '_> {
                     key,
                     old,
                     Json::from_checked(&value),
-                    old_deadline.unwrap_or(deadline(*ttl_ms)),
+                    old_expiry.unwrap_or(expiry_for(*ttl_ms)),
                 )?
             }
             Edit::Delete => {
-                return Ok(old.map(|old| Step::remove(old, Reason::Deleted, self.work.clock)));
+                return Ok(old.map(|old| Mutation::remove(old, Reason::Deleted, self.work.clock)));
             }
             Edit::Check => return Ok(None),
-            Edit::Ack { version } => Step::remove(
+            Edit::Ack { version } => Mutation::remove(
                 leased(old, *version, now)?,
                 Reason::Acknowledged,
                 self.work.clock,
@@ -203,7 +203,7 @@ impl Transaction<'_, '_> {
                     leased_until: now + *lease_ms,
                     ..old.header
                 };
-                Step::set_header(old, header, Reason::Renewed)
+                Mutation::set_header(old, header, Reason::Renewed)
             }
             Edit::Release { version } => {
                 let old = leased(old, *version, now)?;
@@ -214,7 +214,7 @@ impl Transaction<'_, '_> {
                     leased_until: Timestamp::ZERO,
                     ..old.header
                 };
-                Step::set_header(old, header, Reason::Released)
+                Mutation::set_header(old, header, Reason::Released)
             }
         }))
     }
@@ -225,7 +225,7 @@ impl Transaction<'_, '_> {
         old: Option<Record<'_>>,
         json: Json,
         expires_at: Timestamp,
-    ) -> Result<Step, Rejection> {
+    ) -> Result<Mutation, Rejection> {
         let value = json.as_str();
         if value.len() > VALUE_BYTES_MAX {
             return Err(Code::TooLarge.with(format!(
@@ -262,7 +262,7 @@ impl Transaction<'_, '_> {
                 .unwrap_or_default(),
             deliveries: old.map_or(0, |old| old.deliveries),
         };
-        Ok(Step {
+        Ok(Mutation {
             id: key.id,
             header,
             key: key.text.clone(),
@@ -279,8 +279,8 @@ impl Transaction<'_, '_> {
                 will_retry: take.will_retry,
             });
         };
-        let step = match take.lease_ms {
-            None => Step::remove(record, Reason::Taken, self.work.clock),
+        let mutation = match take.lease_ms {
+            None => Mutation::remove(record, Reason::Taken, self.work.clock),
             Some(lease_ms) => {
                 let header = Header {
                     version: self.work.clock.next_version(),
@@ -288,11 +288,11 @@ impl Transaction<'_, '_> {
                     deliveries: record.header.deliveries.saturating_add(1),
                     ..record.header
                 };
-                Step::set_header(record, header, Reason::Leased)
+                Mutation::set_header(record, header, Reason::Leased)
             }
         };
-        let entry = step.result().unwrap_or(record).entry(now);
-        self.steps.push(step);
+        let entry = mutation.result().unwrap_or(record).entry(now);
+        self.mutations.push(mutation);
         Ok(Done::Taken(Box::new(entry)))
     }
 

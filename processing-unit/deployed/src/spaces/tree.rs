@@ -86,20 +86,20 @@ impl Summary {
         }
     }
 
-    fn has(&self, wanted: Wanted) -> bool {
-        match wanted {
-            Wanted::All => true,
-            Wanted::Live(now) => now < self.last_expiry,
-            Wanted::Available(now) => now < self.last_unleased_expiry,
-            Wanted::Expired(now) => self.first_expiry <= now,
-            Wanted::ArrivedBy(arrival) => self.first_unleased_arrival <= arrival,
+    fn has_match(&self, predicate: Predicate) -> bool {
+        match predicate {
+            Predicate::All => true,
+            Predicate::Live(now) => now < self.last_expiry,
+            Predicate::Available(now) => now < self.last_unleased_expiry,
+            Predicate::Expired(now) => self.first_expiry <= now,
+            Predicate::ArrivedBy(arrival) => self.first_unleased_arrival <= arrival,
         }
     }
 }
 
 /// The entries that a search visits. It skips each subtree that has none.
 #[derive(Clone, Copy)]
-pub(super) enum Wanted {
+pub(super) enum Predicate {
     All,
     Live(Timestamp),
     /// Live and not leased.
@@ -153,7 +153,7 @@ impl<T: Item> Tree<T> {
     /// The child that covers a position or, in a leaf, the number of items below it.
     fn search(&self, heap: &Heap, position: &[u8]) -> usize {
         match self.children.get(1..) {
-            Some(later) => later.partition_point(|child| child.first().position(heap) <= position),
+            Some(after_first) => after_first.partition_point(|child| child.first().position(heap) <= position),
             None => self
                 .items
                 .partition_point(|item| item.position(heap) < position),
@@ -246,25 +246,25 @@ impl<T: Item> Tree<T> {
         (self.width() > 0).then_some(self.summary.first_expiry)
     }
 
-    /// The wanted items within the bounds, in the order of their positions.
+    /// The matching items within the bounds, in the order of their positions.
     pub(super) fn range<'a>(
         &'a self,
         heap: &Heap,
         bounds: &Bounds,
-        wanted: Wanted,
+        predicate: Predicate,
         reverse: bool,
     ) -> impl Iterator<Item = &'a T> {
         let mut path = vec![(self, self.span(heap, bounds))];
         std::iter::from_fn(move || {
             loop {
                 let (node, mut rest) = path.pop()?;
-                let is_wanted = |at: &usize| match node.children.get(*at) {
-                    Some(child) => child.summary.has(wanted),
-                    None => Summary::of(heap, &node.items[*at]).has(wanted),
+                let is_match = |at: &usize| match node.children.get(*at) {
+                    Some(child) => child.summary.has_match(predicate),
+                    None => Summary::of(heap, &node.items[*at]).has_match(predicate),
                 };
                 let found = match reverse {
-                    true => rest.rfind(is_wanted),
-                    false => rest.find(is_wanted),
+                    true => rest.rfind(is_match),
+                    false => rest.find(is_match),
                 };
                 let Some(at) = found else { continue };
                 path.push((node, rest));
@@ -279,20 +279,20 @@ impl<T: Item> Tree<T> {
     /// The oldest item within the bounds that is not leased. It may have expired.
     pub(super) fn oldest(&self, heap: &Heap, bounds: &Bounds) -> Option<&T> {
         let arrival = self.first_arrival(heap, bounds, [true; 2]);
-        let wanted = Wanted::ArrivedBy(arrival.min(u64::MAX - 1));
-        self.range(heap, bounds, wanted, false).next()
+        let predicate = Predicate::ArrivedBy(arrival.min(u64::MAX - 1));
+        self.range(heap, bounds, predicate, false).next()
     }
 
-    /// `cuts` says whether the start and the end of the bounds may lie within this node.
-    fn first_arrival(&self, heap: &Heap, bounds: &Bounds, cuts: [bool; 2]) -> u64 {
-        if cuts == [false; 2] {
+    /// `has_boundary` says whether the start and the end of the bounds may lie within this node.
+    fn first_arrival(&self, heap: &Heap, bounds: &Bounds, has_boundary: [bool; 2]) -> u64 {
+        if has_boundary == [false; 2] {
             return self.summary.first_unleased_arrival;
         }
         let Range { start, end } = self.span(heap, bounds);
         let arrivals = (start..end).map(|at| match self.children.get(at) {
             Some(child) => {
-                let cuts = [cuts[0] && at == start, cuts[1] && at + 1 == end];
-                child.first_arrival(heap, bounds, cuts)
+                let has_boundary = [has_boundary[0] && at == start, has_boundary[1] && at + 1 == end];
+                child.first_arrival(heap, bounds, has_boundary)
             }
             None => Summary::of(heap, &self.items[at]).first_unleased_arrival,
         });
@@ -300,11 +300,11 @@ impl<T: Item> Tree<T> {
     }
 
     /// Whether every node has a valid width and the right summary.
-    pub(super) fn is_sound(&self, heap: &Heap) -> bool {
-        let is_sound = |child: &Self| child.width() > 0 && child.is_sound(heap);
+    pub(super) fn is_valid(&self, heap: &Heap) -> bool {
+        let is_valid = |child: &Self| child.width() > 0 && child.is_valid(heap);
         self.summary == self.summarise(heap)
             && self.width() < NODE_WIDTH_MAX
             && (self.items.is_empty() || self.children.is_empty())
-            && self.children.iter().all(is_sound)
+            && self.children.iter().all(is_valid)
     }
 }

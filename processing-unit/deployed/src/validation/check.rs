@@ -14,9 +14,9 @@ use crate::names::truncate;
 
 /// The price of a subschema, a rule or a field, besides one for each byte that is read.
 const STEP_FUEL: usize = 4;
-/// The price of building a message, or of adding a step to its path.
+/// The price of building a message, or of adding a segment to its path.
 const MISMATCH_FUEL: usize = 16;
-/// Subschemas within each other. This also ends a cycle of references.
+/// The deepest nesting of subschemas. This also ends a cycle of references.
 const DEPTH_MAX: usize = 192;
 const NAME_BYTES_MAX: usize = 64;
 
@@ -77,7 +77,7 @@ struct Mismatch {
 
 type Checked<T = ()> = Result<T, Mismatch>;
 
-fn step_to(name: &str) -> String {
+fn path_segment(name: &str) -> String {
     format!(".{}", truncate(name, NAME_BYTES_MAX))
 }
 
@@ -130,13 +130,13 @@ impl Check<'_> {
             && self.checked[first..].contains(&None)
             && let Some(at) = self.unchecked(first, members)?.first()
         {
-            result = mismatch(step_to(&members[*at].0), self.unknown(), Closeness::Detail);
+            result = mismatch(path_segment(&members[*at].0), self.not_allowed_message(), Closeness::Detail);
         }
         self.checked.truncate(first);
         result
     }
 
-    fn unknown(&self) -> &'static str {
+    fn not_allowed_message(&self) -> &'static str {
         match self.schema.dialect {
             Dialect::Standard => "is not allowed",
             Dialect::Unit => "is unknown to the unit",
@@ -264,7 +264,7 @@ impl Check<'_> {
     /// The rules without subschemas. A rule for another type of value holds.
     fn assertion(&mut self, rule: &Rule, value: &Tree) -> Checked {
         match (rule, value) {
-            (Rule::Never, _) => mismatch(String::new(), self.unknown(), Closeness::OtherType),
+            (Rule::Never, _) => mismatch(String::new(), self.not_allowed_message(), Closeness::OtherType),
             (Rule::Types(types), _) => {
                 let found = match (value, self.schema.dialect) {
                     // A unit cannot read `1.0` as an integer.
@@ -376,7 +376,7 @@ impl Check<'_> {
 
     fn field(&mut self, id: Id, members: &[Member], at: usize) -> Checked {
         self.checked.push(Some(at));
-        self.child(id, &members[at].1, || step_to(&members[at].0))
+        self.child(id, &members[at].1, || path_segment(&members[at].0))
     }
 
     fn object(&mut self, rule: &Rule, members: &[Member], first: usize) -> Checked {
@@ -414,7 +414,7 @@ impl Check<'_> {
                 for (name, _) in members {
                     if self.value(*id, &Tree::Text(Cow::Borrowed(name))).is_err() {
                         return mismatch(
-                            step_to(name),
+                            path_segment(name),
                             "is not an allowed name",
                             Closeness::Detail,
                         );
@@ -430,7 +430,7 @@ impl Check<'_> {
                     for name in names {
                         self.spend(name.len())?;
                         if find(name).is_none() {
-                            return mismatch(step_to(name), "is missing", Closeness::MissingField);
+                            return mismatch(path_segment(name), "is missing", Closeness::MissingField);
                         }
                     }
                 }

@@ -1,4 +1,4 @@
-//! Turns a JSON Schema into lists of rules, and refuses the keywords that would not be enforced.
+//! Turns a JSON Schema into lists of rules, and rejects the keywords that would not be enforced.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +46,7 @@ pub(super) enum Rule {
     Types(BTreeSet<String>),
     /// See [`Tree::canonical`].
     Values(BTreeSet<String>),
-    /// `side` is where valid numbers lie.
+    /// `side` is `Greater` for a minimum, and `Less` for a maximum.
     Bound {
         limit: Json,
         side: Ordering,
@@ -97,14 +97,14 @@ impl Schema {
         let mut compiler = Compiler {
             root,
             dialect,
-            found: vec![("#".to_owned(), root)],
+            subschemas: vec![("#".to_owned(), root)],
             references: BTreeMap::new(),
             location: String::new(),
         };
         let mut rules = Vec::new();
-        while let Some((location, schema)) = compiler.found.get(rules.len()).cloned() {
+        while let Some((location, schema)) = compiler.subschemas.get(rules.len()).cloned() {
             // References into one another's targets compile the same part repeatedly.
-            if compiler.found.len() > SUBSCHEMAS_MAX {
+            if compiler.subschemas.len() > SUBSCHEMAS_MAX {
                 return Err(format!(
                     "the schema has more than {SUBSCHEMAS_MAX} parts: simplify it"
                 ));
@@ -122,9 +122,9 @@ struct Compiler<'a> {
     root: &'a Value,
     dialect: Dialect,
     /// The subschemas by their IDs, each with its location. A queue, because references may form long chains.
-    found: Vec<(String, &'a Value)>,
+    subschemas: Vec<(String, &'a Value)>,
     references: BTreeMap<&'a str, Id>,
-    /// Ends with the current keyword.
+    /// The JSON pointer of the current keyword, for error messages.
     location: String,
 }
 
@@ -208,11 +208,11 @@ impl<'a> Compiler<'a> {
 
     fn add(&mut self, schema: &'a Value, step: &str) -> Id {
         let location = format!("{}/{step}", self.location);
-        self.found.push((
+        self.subschemas.push((
             truncate(location.trim_end_matches('/'), QUOTE_BYTES_MAX).to_owned(),
             schema,
         ));
-        self.found.len() - 1
+        self.subschemas.len() - 1
     }
 
     fn add_all(&mut self, schemas: &'a Value) -> Result<Vec<Id>, String> {
@@ -222,14 +222,14 @@ impl<'a> Compiler<'a> {
             .collect())
     }
 
-    fn follow(&mut self, reference: &'a str) -> Result<Id, String> {
+    fn resolve_ref(&mut self, reference: &'a str) -> Result<Id, String> {
         let target = reference
             .strip_prefix('#')
             .and_then(|to| self.root.pointer(to));
         let target = target.ok_or_else(|| format!("finds no `{reference}` in this schema: put the target under `$defs`, and write `#/$defs/NAME`"))?;
         Ok(*self.references.entry(reference).or_insert_with(|| {
-            self.found.push((reference.to_owned(), target));
-            self.found.len() - 1
+            self.subschemas.push((reference.to_owned(), target));
+            self.subschemas.len() - 1
         }))
     }
 
@@ -266,7 +266,7 @@ impl<'a> Compiler<'a> {
             "additionalProperties" | "unevaluatedProperties" => {
                 Rule::OtherFields(self.add(value, ""))
             }
-            "$ref" => Rule::All(vec![self.follow(text(value)?)?]),
+            "$ref" => Rule::All(vec![self.resolve_ref(text(value)?)?]),
             "allOf" => Rule::All(self.add_all(value)?),
             "anyOf" | "oneOf" => Rule::Any {
                 options: self.add_all(value)?,
@@ -349,11 +349,11 @@ impl<'a> Compiler<'a> {
             "format" | "pattern" if self.dialect == Dialect::Unit => return Ok(None),
             "format" if formats::HINTS.contains(&text(value)?) => return Ok(None),
             "format" => Rule::Format(
-                formats::TEXTS
+                formats::STRING_FORMATS
                     .iter()
                     .find(|(name, _)| value == name)
                     .ok_or_else(|| {
-                        let known = quoted_list(formats::TEXTS.iter().map(|(name, _)| *name));
+                        let known = quoted_list(formats::STRING_FORMATS.iter().map(|(name, _)| *name));
                         format!("{value} is not supported: use a `pattern`, or one of {known}")
                     })?,
             ),

@@ -32,7 +32,7 @@ const LABEL: &str = "[0-9a-zA-Z]([0-9a-zA-Z-]{0,61}[0-9a-zA-Z])?";
 const EMAIL_WORD: &str = r#"[^\x00-\x20\s@.,;:<>()\[\]\\"]+"#;
 
 /// The formats of strings, by name.
-pub(super) static TEXTS: LazyLock<Vec<(&str, Pattern)>> = LazyLock::new(|| {
+pub(super) static STRING_FORMATS: LazyLock<Vec<(&str, Pattern)>> = LazyLock::new(|| {
     let ipv4 = format!(r"{OCTET}(\.{OCTET}){{3}}");
     let words = format!(r"{EMAIL_WORD}(\.{EMAIL_WORD})*");
     let group = format!("{HEX}{{1,4}}");

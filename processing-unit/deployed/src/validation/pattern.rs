@@ -15,7 +15,7 @@ type Ranges = Vec<(u32, u32)>;
 const DIGITS: &[(u32, u32)] = &[(0x30, 0x39)];
 const WORD: &[(u32, u32)] = &[(0x30, 0x39), (0x41, 0x5A), (0x5F, 0x5F), (0x61, 0x7A)];
 const LINE_ENDS: &[(u32, u32)] = &[(0xA, 0xA), (0xD, 0xD), (0x2028, 0x2029)];
-const BLANKS: &str =
+const WHITESPACE: &str =
     "\t\n\u{B}\u{C}\r \u{A0}\u{1680}\u{2028}\u{2029}\u{202F}\u{205F}\u{3000}\u{FEFF}";
 
 /// The work that a check may still do.
@@ -88,7 +88,7 @@ impl Pattern {
         )
     }
 
-    /// Both lists of positions ascend.
+    /// The positions at which a match from any of `starts` can end. Both lists are sorted.
     fn ends(&self, text: &[char], mut starts: Vec<usize>, fuel: &mut Fuel) -> Option<Vec<usize>> {
         fuel.spend(PART_FUEL + starts.len())?;
         let mut ends = Vec::new();
@@ -97,14 +97,14 @@ impl Pattern {
             Self::Repeat(part, min, max) => return part.repeat(text, starts, (*min, *max), fuel),
             Self::Start => ends.extend(starts.first().filter(|at| **at == 0)),
             Self::End => ends.extend(starts.last().filter(|at| **at == text.len())),
-            Self::Boundary(is_wanted) => {
+            Self::Boundary(is_positive) => {
                 let is_word = |at: usize| contains(WORD, text.get(at));
-                starts.retain(|at| (is_word(at.wrapping_sub(1)) != is_word(*at)) == *is_wanted);
+                starts.retain(|at| (is_word(at.wrapping_sub(1)) != is_word(*at)) == *is_positive);
                 ends = starts;
             }
-            Self::Lookahead(part, is_wanted) => {
+            Self::Lookahead(part, is_positive) => {
                 for at in starts {
-                    if part.ends(text, vec![at], fuel)?.is_empty() != *is_wanted {
+                    if part.ends(text, vec![at], fuel)?.is_empty() != *is_positive {
                         ends.push(at);
                     }
                 }
@@ -198,7 +198,7 @@ impl Parser<'_> {
             let mut sequence = Vec::new();
             while !self.0.is_empty() && !self.0.starts_with(['|', ')']) {
                 let atom = self.atom(depth)?;
-                sequence.push(match self.counts() {
+                sequence.push(match self.quantifier() {
                     Some((min, max)) if min > max => {
                         return Err("has counts in the wrong order".to_owned());
                     }
@@ -211,7 +211,7 @@ impl Parser<'_> {
         Ok(Pattern::Group(alternatives))
     }
 
-    fn counts(&mut self) -> Option<(usize, usize)> {
+    fn quantifier(&mut self) -> Option<(usize, usize)> {
         let (counts, rest) = match self.0.split_at_checked(1)? {
             ("*", rest) => ((0, usize::MAX), rest),
             ("+", rest) => ((1, usize::MAX), rest),
@@ -255,9 +255,9 @@ impl Parser<'_> {
     }
 
     fn parenthesised(&mut self, depth: usize) -> Result<Pattern, String> {
-        for (start, is_wanted) in [("?=", true), ("?!", false)] {
+        for (start, is_positive) in [("?=", true), ("?!", false)] {
             if self.skip(start) {
-                return Ok(Pattern::Lookahead(Box::new(self.group(depth)?), is_wanted));
+                return Ok(Pattern::Lookahead(Box::new(self.group(depth)?), is_positive));
             }
         }
         if self.skip("?<=") || self.skip("?<!") {
@@ -306,7 +306,7 @@ impl Parser<'_> {
         let ranges = match letter {
             'd' | 'D' => DIGITS.to_vec(),
             'w' | 'W' => WORD.to_vec(),
-            's' | 'S' => BLANKS
+            's' | 'S' => WHITESPACE
                 .chars()
                 .map(single)
                 .chain([(0x2000, 0x200A)])

@@ -31,7 +31,7 @@ fn string<'a>(rest: &mut &'a str) -> Option<Cow<'a, str>> {
 }
 
 impl<'a> Tree<'a> {
-    /// Reads one value from the text of a [`Json`](crate::Json), which has no blanks and a limited depth.
+    /// Reads one value from the text of a [`Json`](crate::Json), which has no whitespace and a limited depth.
     pub(super) fn read(rest: &mut &'a str) -> Option<Self> {
         if skip(rest, '[') {
             let mut items = Vec::new();

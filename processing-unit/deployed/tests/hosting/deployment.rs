@@ -9,7 +9,7 @@ use crate::script::Script;
 
 const THING: &str = "test/thing/a";
 
-/// Its migrations fail unless the state has the length that they expect, and write a state of another length.
+/// Builds a module whose migrations fail unless the state has the length that they expect, and write a state of another length.
 fn version(state_version: u32, migrations: &[(u32, u32, &str, &str)]) -> Vec<u8> {
     let script = Script::new("test").state_version(state_version).item(
         "command",

@@ -1,5 +1,5 @@
-//! Three partitions with a relay and a clock that the test controls. Each partition has a twin that is restored from a snapshot
-//! whenever the test asks, and must produce the same results ever after.
+//! Three partitions with a relay and a clock that the test controls. Each partition has a second replica, its twin, which
+//! `Grid::check` restores from a snapshot, and which must produce the same results ever after.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,19 +17,19 @@ use uuid::Uuid;
 pub(crate) const USER: Uuid = Uuid::from_u128(7);
 
 #[derive(Clone, Debug, Default, PartialEq)]
-struct Outputs {
+struct FakeEntry {
     has_containment: bool,
     has_large_units: bool,
     is_memory_full: bool,
     now: Timestamp,
-    drawn: u128,
+    random_counter: u128,
     changes: Vec<Change>,
     sent: Vec<(Uuid, Uuid, Notice)>,
     webhooks: Vec<Webhook>,
     service_requests: Vec<ServiceRequest>,
 }
 
-impl Entry for Outputs {
+impl Entry for FakeEntry {
     fn now(&self) -> Timestamp {
         self.now
     }
@@ -47,8 +47,8 @@ impl Entry for Outputs {
     }
 
     fn draw(&mut self) -> u128 {
-        self.drawn += 1;
-        self.drawn
+        self.random_counter += 1;
+        self.random_counter
     }
 
     fn spend(&mut self, _: u64) {}
@@ -85,13 +85,13 @@ pub(crate) struct Grid {
     homes: Vec<Uuid>,
     partitions: Vec<[Units; 2]>,
     relay: VecDeque<(Uuid, Uuid, Notice)>,
-    drawn: u128,
+    random_counter: u128,
     /// The grouped types, as `unit/type/`.
     grouped: Vec<String>,
     /// A partition that gets no messages.
     pub(crate) cut_off: Option<usize>,
     pub(crate) has_containment: bool,
-    /// Counts only with `has_containment`, which is the lower feature level.
+    /// Takes effect only with `has_containment`, which is the lower feature level.
     pub(crate) has_large_units: bool,
     pub(crate) is_memory_full: bool,
     pub(crate) now: Timestamp,
@@ -160,7 +160,7 @@ impl Grid {
             homes: home_keys(layout),
             partitions: layout.iter().map(|_| Default::default()).collect(),
             relay: VecDeque::new(),
-            drawn: 0,
+            random_counter: 0,
             cut_off: None,
             has_containment: true,
             has_large_units: true,
@@ -208,20 +208,20 @@ impl Grid {
         step: impl Fn(&mut Units, &mut dyn Entry) -> T,
     ) -> T {
         let partition = self.partition_of(key);
-        let start = Outputs {
+        let start = FakeEntry {
             has_containment: self.has_containment,
             has_large_units: self.has_containment && self.has_large_units,
             is_memory_full: self.is_memory_full,
             now: self.now,
-            drawn: self.drawn,
-            ..Outputs::default()
+            random_counter: self.random_counter,
+            ..FakeEntry::default()
         };
         let [(result, outputs, due), twin] = self.partitions[partition].each_mut().map(|units| {
             let mut outputs = start.clone();
             (step(units, &mut outputs), outputs, units.next_deadline())
         });
         assert_eq!((&result, &outputs, due), (&twin.0, &twin.1, twin.2));
-        self.drawn = outputs.drawn;
+        self.random_counter = outputs.random_counter;
         self.step_changes_max = self.step_changes_max.max(outputs.changes.len());
         self.service_requests.extend(outputs.service_requests);
         self.changes.extend(outputs.changes);

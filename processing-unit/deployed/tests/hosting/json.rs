@@ -69,7 +69,7 @@ proptest! {
     }
 }
 
-/// The way of a value from the SDK to the grid.
+/// Encodes a value as the SDK does, and decodes it as the grid does.
 fn write<T: Serialize>(value: &T) -> Result<Json, String> {
     Json::from_binary(
         &codec::to_binary(value).map_err(|error| error.to_string())?,
@@ -77,13 +77,13 @@ fn write<T: Serialize>(value: &T) -> Result<Json, String> {
     )
 }
 
-/// The way back.
+/// Encodes JSON as the grid does, and decodes it as the SDK does.
 fn read<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     codec::from_binary(&Json::to_binary(text)?).map_err(|error| error.to_string())
 }
 
 #[track_caller]
-fn reads_alike<T: DeserializeOwned + PartialEq + Debug>(text: &str) {
+fn assert_reads_like_serde_json<T: DeserializeOwned + PartialEq + Debug>(text: &str) {
     assert_eq!(
         read::<T>(text).ok(),
         serde_json::from_str(text).ok(),
@@ -92,13 +92,13 @@ fn reads_alike<T: DeserializeOwned + PartialEq + Debug>(text: &str) {
 }
 
 #[track_caller]
-fn crosses_alike<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
+fn assert_round_trips_like_serde_json<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let text = serde_json::to_string_pretty(value).unwrap();
     let stored = write(value);
     assert_eq!(stored, Json::parse(text.as_bytes(), 60_000));
-    reads_alike::<T>(&text);
+    assert_reads_like_serde_json::<T>(&text);
     if let Ok(stored) = stored {
-        reads_alike::<T>(stored.as_str());
+        assert_reads_like_serde_json::<T>(stored.as_str());
         let echoed = Json::from_binary(&Json::to_binary(stored.as_str()).unwrap(), 60_000);
         assert_eq!(echoed, Ok(stored));
     }
@@ -195,14 +195,14 @@ fn shape() -> impl Strategy<Value = Shape> {
 proptest! {
     #[test]
     fn every_serde_shape_crosses_as_with_serde_json(shape in shape()) {
-        crosses_alike(&shape);
+        assert_round_trips_like_serde_json(&shape);
     }
 
     /// These include whole numbers, and those half way between two shortest texts.
     #[test]
     fn floats_get_the_digits_of_serde_json(digits: i64, shift in 0..24) {
         let double = digits as f64 / f64::from(1 << shift);
-        crosses_alike(&(double, double as f32, (double / 4_294_967_296.0) as f32));
+        assert_round_trips_like_serde_json(&(double, double as f32, (double / 4_294_967_296.0) as f32));
     }
 
     #[test]
@@ -221,7 +221,7 @@ fn each_type_accepts_the_input_that_serde_json_accepts() {
         "List" "\ud83d\ude00" [] [1] [1,] [1,2] [1,2,3] {} {"Unit":null} {"Unit":1} {"Unit":null,"a":1} {"List":[[]]} {"row":1,"b":2}
         {"row":1,"row":2} {"row":1,"x":[{}]} {"1":1} {"01":1} {"+1":1} {"-1":1} {"300":1} {"true":1}"#;
     macro_rules! check {
-        ($($Type:ty),*) => { $(texts.split_whitespace().for_each(reads_alike::<$Type>);)* };
+        ($($Type:ty),*) => { $(texts.split_whitespace().for_each(assert_reads_like_serde_json::<$Type>);)* };
     }
     check! { (), bool, u8, i64, u128, i128, f32, f64, char, Option<String>, (u8, u8), serde_bytes::ByteBuf }
     check! { Marker, Seat, Shape, Untagged, Value, BTreeMap<i8, u8>, BTreeMap<bool, u8> }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use test_support::modules::{FEATURES_1, FEATURES_2};
 
 use crate::grid::{Expect as _, Grid, USER, release};
-use crate::model::{assert_changes_give_records, find_all};
+use crate::model::{assert_changes_match_records, find_all};
 
 pub(crate) const UNIT: &str = "features";
 const BOARD: &str = "features/board/a";
@@ -18,7 +18,7 @@ const BATCH_ROWS: u64 = 250;
 const STEP_CHANGES_MAX: usize = 512;
 
 /// A grid with the first version of the test unit.
-pub(crate) fn features() -> Grid {
+pub(crate) fn features_grid() -> Grid {
     static FIRST: LazyLock<Action> = LazyLock::new(|| release(FEATURES_1));
     let mut grid = Grid::new();
     grid.begin(UNIT, FIRST.clone()).unwrap();
@@ -32,7 +32,7 @@ pub(crate) fn upgrade() -> Action {
 }
 
 /// Runs all background work, which must end and leave nothing undone.
-pub(crate) fn finish(grid: &mut Grid) {
+pub(crate) fn finish_background_work(grid: &mut Grid) {
     grid.run_for(600_000);
     let status = grid.status();
     assert_eq!(
@@ -42,10 +42,10 @@ pub(crate) fn finish(grid: &mut Grid) {
     );
     assert!(!grid.step_until(grid.now + 600_000) && grid.step_changes_max <= STEP_CHANGES_MAX);
     grid.check();
-    assert_changes_give_records(grid);
+    assert_changes_match_records(grid);
 }
 
-/// A command with a refilled share. No background work runs.
+/// Sends a command after the unit's fuel budget has refilled. No background work runs.
 fn command(grid: &mut Grid, entity: &str, name: &str, input: Value) -> Called {
     grid.now = grid.now + 1_000;
     grid.command(entity, name, input)
@@ -95,7 +95,7 @@ fn written_rows(changes: &[Change]) -> Vec<&str> {
 
 #[test]
 fn fuel_does_not_grow_with_the_entity_and_a_scan_of_everything_is_bounded() {
-    let (mut grid, small) = (features(), "features/board/b");
+    let (mut grid, small) = (features_grid(), "features/board/b");
     fill(&mut grid, small, "fill", 250);
     fill(&mut grid, BOARD, "fill", 12_500);
     assert!(grid.status().bytes > 3 * ENTITY_BYTES_MAX);
@@ -132,7 +132,7 @@ fn fuel_does_not_grow_with_the_entity_and_a_scan_of_everything_is_bounded() {
 
 #[test]
 fn a_huge_or_nested_index_field_fails_the_write_and_a_missing_one_is_not_indexed() {
-    let mut grid = features();
+    let mut grid = features_grid();
     let longest = "x".repeat(INDEX_FIELD_BYTES_MAX);
     let put = |rank: Value| json!({"put": {"key": "a", "n": 1, "rank": rank}});
     run(
@@ -159,12 +159,12 @@ fn a_huge_or_nested_index_field_fails_the_write_and_a_missing_one_is_not_indexed
         json!([{"index": {"reverse": false, "limit": 9}}, "count"]),
     );
     assert_eq!(found.done(), json!([[["a", 1]], 2]));
-    finish(&mut grid);
+    finish_background_work(&mut grid);
 }
 
 #[test]
 fn the_status_names_the_entity_that_is_nearest_to_its_limit() {
-    let mut grid = features();
+    let mut grid = features_grid();
     fill(&mut grid, "features/board/b", "fill", 250);
     fill(&mut grid, BOARD, "fill", 500);
     assert_eq!(grid.status().largest_entity, None);
@@ -179,7 +179,7 @@ fn the_status_names_the_entity_that_is_nearest_to_its_limit() {
 
 #[test]
 fn a_group_command_that_fails_half_way_changes_no_member() {
-    let mut grid = features();
+    let mut grid = features_grid();
     let limits = Limits {
         entity_bytes: Some(1_024),
         ..Limits::default()
@@ -217,12 +217,12 @@ fn a_group_command_that_fails_half_way_changes_no_member() {
     let mut call = grid.call(SHEET, "run", &json!({"ops": [{"add": 1}]}));
     call.to = Address::parse(SHEET).unwrap();
     assert!(grid.send(&Command::Call(call)).is_transient());
-    finish(&mut grid);
+    finish_background_work(&mut grid);
 }
 
 #[test]
 fn a_migration_that_is_rolled_back_half_way_rewrites_only_the_converted_rows() {
-    let (mut grid, rows) = (features(), 2_000);
+    let (mut grid, rows) = (features_grid(), 2_000);
     fill(&mut grid, BOARD, "fill_lines", rows);
     let lines = |grid: &Grid| {
         grid.records()
@@ -242,7 +242,7 @@ fn a_migration_that_is_rolled_back_half_way_rewrites_only_the_converted_rows() {
     grid.change(UNIT, Action::Rollback).unwrap();
     assert_eq!(written_rows(&grid.changes[start..]).len() as u64, converted);
     assert_lines(&mut grid, rows);
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     assert!(lines(&grid) == before);
     assert!(written_rows(&grid.changes[start..middle]) == written_rows(&grid.changes[middle..]));
     assert_eq!(grid.status().modules, 1);
@@ -250,7 +250,7 @@ fn a_migration_that_is_rolled_back_half_way_rewrites_only_the_converted_rows() {
 
 #[test]
 fn a_row_that_cannot_be_converted_is_named_blocks_no_other_and_can_be_repaired() {
-    let mut grid = features();
+    let mut grid = features_grid();
     let puts =
         [("a", 1), ("bad", -13), ("c", 3)].map(|(key, n)| json!({"put": {"key": key, "n": n}}));
     run(&mut grid, json!(puts)).done();
@@ -283,7 +283,7 @@ fn a_row_that_cannot_be_converted_is_named_blocks_no_other_and_can_be_repaired()
         Reply::Found(1)
     );
     grid.resolve_failed(UNIT, false);
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     assert_eq!(
         run(&mut grid, json!(["by_m"])).done()[0],
         json!([["a", 1], ["bad", 2], ["c", 3]])
@@ -292,7 +292,7 @@ fn a_row_that_cannot_be_converted_is_named_blocks_no_other_and_can_be_repaired()
 
 #[test]
 fn a_new_index_is_refused_until_it_is_filled_and_full_memory_only_delays_that() {
-    let mut grid = features();
+    let mut grid = features_grid();
     run(&mut grid, json!([{"put": {"key": "a", "n": 1}}])).done();
     grid.change(UNIT, upgrade()).unwrap();
     grid.is_memory_full = true;
@@ -303,7 +303,7 @@ fn a_new_index_is_refused_until_it_is_filled_and_full_memory_only_delays_that() 
         "{early:?}"
     );
     grid.is_memory_full = false;
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     assert_eq!(run(&mut grid, json!(["by_m"])).done(), json!([[["a", 1]]]));
 }
 
@@ -337,7 +337,7 @@ fn a_new_index_keeps_and_reports_the_rows_that_it_cannot_hold_until_they_are_rep
         [index.entries, index.skipped, index.unfilled]
     };
     grid.change(UNIT, upgrade()).unwrap();
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     assert_eq!(counts(&grid), [1, 2, 0]);
     assert_eq!(grid.records(), before);
     let errors = grid.errors(UNIT).concat();
@@ -351,7 +351,7 @@ fn a_new_index_keeps_and_reports_the_rows_that_it_cannot_hold_until_they_are_rep
     let found = run(&mut grid, repairs);
     assert_eq!(found.done()[2], json!([["huge", 1], ["a", 1]]));
     assert_eq!(counts(&grid), [2, 0, 0]);
-    finish(&mut grid);
+    finish_background_work(&mut grid);
 }
 
 #[test]
@@ -368,12 +368,12 @@ fn filling_and_freeing_an_index_leave_most_of_the_time_to_requests() {
     command(&mut grid, BOARD, "clear", json!({})).done();
     grid.run_for(10);
     assert!(entries(&grid) > 0);
-    finish(&mut grid);
+    finish_background_work(&mut grid);
 }
 
 #[test]
 fn a_deleted_entity_is_gone_at_once_and_its_late_deletions_spare_its_successor() {
-    let mut grid = features();
+    let mut grid = features_grid();
     fill(&mut grid, BOARD, "fill", 750);
     for points in [1, 2] {
         command(&mut grid, BOARD, "clear", json!({})).done();
@@ -392,14 +392,14 @@ fn a_deleted_entity_is_gone_at_once_and_its_late_deletions_spare_its_successor()
         );
         grid.step_until(grid.now + 1_000);
         grid.check();
-        assert_changes_give_records(&grid);
+        assert_changes_match_records(&grid);
     }
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     let top = query(&mut grid, BOARD, "top", json!({"limit": 9})).done();
     assert_eq!(top, json!([{"player": "p0000700", "points": 2}]));
 
     fill(&mut grid, BOARD, "fill", 750);
     grid.change(UNIT, Action::Remove).unwrap();
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     assert_eq!((grid.describe(UNIT), grid.records().len()), (None, 0));
 }

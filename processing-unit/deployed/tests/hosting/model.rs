@@ -10,7 +10,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use crate::grid::{Expect as _, Grid, encoded};
-use crate::large::{UNIT, features, finish, upgrade};
+use crate::large::{UNIT, features_grid, finish_background_work, upgrade};
 
 /// The neighbours 0 and 1, and 2 and 3, share a group.
 const SHEETS: [&str; 4] = ["a", "a:1", "b:", "b:é:2"];
@@ -68,7 +68,7 @@ enum Step {
         limit: u32,
     },
     /// Upgrades, or rolls back.
-    Switch,
+    SwitchVersion,
     Background(usize),
     Restore,
 }
@@ -135,7 +135,7 @@ fn step() -> impl Strategy<Value = Step> {
         20 => command,
         8 => (0..SHEETS.len(), query).prop_map(|(sheet, op)| Step::Query(sheet, op)),
         2 => (any::<bool>(), 20..60_u32).prop_map(|(reverse, limit)| Step::Find { reverse, limit }),
-        3 => Just(Step::Switch),
+        3 => Just(Step::SwitchVersion),
         5 => (1..6_usize).prop_map(Step::Background),
         2 => Just(Step::Restore),
     ]
@@ -309,7 +309,7 @@ pub(crate) fn find_all(
 }
 
 /// The database is built from the change events, and `grid verify` compares it with the records.
-pub(crate) fn assert_changes_give_records(grid: &Grid) {
+pub(crate) fn assert_changes_match_records(grid: &Grid) {
     let mut database = BTreeMap::new();
     for change in &grid.changes {
         if let Change::Stored(row) = change {
@@ -347,10 +347,10 @@ fn command(grid: &mut Grid, model: &mut Model, sheet: usize, ops: &[Op]) {
 }
 
 fn compare(steps: Vec<Step>) {
-    let (mut grid, mut model, mut is_upgraded) = (features(), Model::default(), false);
-    let mut held = Vec::new();
+    let (mut grid, mut model, mut is_upgraded) = (features_grid(), Model::default(), false);
+    let mut snapshots = Vec::new();
     for step in steps {
-        // The shares refill, while background work runs only in its own steps.
+        // The fuel budgets refill, while background work runs only in its own steps.
         grid.now = grid.now + 1_000;
         match step {
             Step::Command(sheet, ops) => command(&mut grid, &mut model, sheet, &ops),
@@ -370,7 +370,7 @@ fn compare(steps: Vec<Step>) {
                     .filter_map(|(rank, row)| rank.map(|_| row));
                 assert_eq!(found, ranked.collect::<Vec<_>>());
             }
-            Step::Switch => {
+            Step::SwitchVersion => {
                 grid.begin(
                     UNIT,
                     if is_upgraded {
@@ -390,16 +390,16 @@ fn compare(steps: Vec<Step>) {
             }
             Step::Restore => {
                 grid.check();
-                assert_changes_give_records(&grid);
-                if held.is_empty() {
-                    held.extend(grid.views().into_iter().map(|view| (encoded(&view), view)));
+                assert_changes_match_records(&grid);
+                if snapshots.is_empty() {
+                    snapshots.extend(grid.views().into_iter().map(|view| (encoded(&view), view)));
                 }
             }
         }
     }
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     assert!(
-        held.iter().all(|(bytes, view)| *bytes == encoded(view)),
+        snapshots.iter().all(|(bytes, view)| *bytes == encoded(view)),
         "a snapshot's view has changed"
     );
     let stored = grid.records().into_iter().filter_map(|row| {
@@ -433,7 +433,7 @@ fn compare(steps: Vec<Step>) {
         }
         command(&mut grid, &mut model, sheet, &[Op::Add(0), Op::Delete]);
     }
-    finish(&mut grid);
+    finish_background_work(&mut grid);
     let status = grid.status();
     assert_eq!(
         (status.entities, status.bytes, grid.records().len()),

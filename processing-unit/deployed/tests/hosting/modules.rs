@@ -154,7 +154,7 @@ proptest! {
 }
 
 /// A module of interface 2. `run` executes `code`, and `sum` returns a checksum of the global `$g` and 16 KiB of memory.
-fn resetting(init: &str, code: &str) -> String {
+fn checksum_module(init: &str, code: &str) -> String {
     let items =
         ["run", "sum"].map(|name| json!({"kind": "command", "name": name, "roles": ["anyone"]}));
     let entity = json!({"name": "thing", "state_version": 1, "items": items});
@@ -184,7 +184,7 @@ fn calls_start_from_the_initialisers_state_and_pay_only_for_their_own_writes() {
             (loop (global.set $g (i64.add (global.get $g) (i64.const 1))) (br_if 0 (i64.lt_u (global.get $g) (i64.const 600000))))"
         );
         let code = format!("(i32.store (i32.const 800) (i32.const 9)) (i32.store (i32.const {}) (i32.const 9))", pages << 16 | 9_000);
-        let mut grid = Grid::with(&wat::parse_str(resetting(&init, &code)).unwrap());
+        let mut grid = Grid::with(&wat::parse_str(checksum_module(&init, &code)).unwrap());
         let called = grid.command("test/thing/a", "run", json!({}));
         grid.check();
         assert_eq!(grid.command("test/thing/a", "sum", json!({})).done(), 600_007);
@@ -206,14 +206,14 @@ fn a_value_that_is_fetched_and_never_read_costs_fuel() {
 
 #[test]
 fn an_invalid_module_of_interface_2_is_rejected_with_advice() {
-    let changed = |from, to| resetting("", "").replacen(from, to, 1);
+    let changed = |from, to| checksum_module("", "").replacen(from, to, 1);
     let large = "(drop (memory.grow (i32.const 40))) (memory.fill (i32.const 65536) (i32.const 1) (i32.const 2200000))";
     for (text, expected) in [
-        (resetting("unreachable", ""), "initialiser failed"),
-        (resetting("(param i32)", ""), "does not load"),
-        (resetting(large, ""), "build less there"),
+        (checksum_module("unreachable", ""), "initialiser failed"),
+        (checksum_module("(param i32)", ""), "does not load"),
+        (checksum_module(large, ""), "build less there"),
         (
-            resetting("", "(i32.store8 1 (i32.const 0) (i32.const 0))"),
+            checksum_module("", "(i32.store8 1 (i32.const 0) (i32.const 0))"),
             "invalid",
         ),
         (
@@ -276,7 +276,7 @@ proptest! {
     #[test]
     fn no_write_outlasts_its_call(code in writes(), end in "|unreachable") {
         let code = format!("(local.set $a (i32.const 4095)) {code} {end}");
-        let mut grid = Grid::with(&wat::parse_str(resetting("", &code)).unwrap());
+        let mut grid = Grid::with(&wat::parse_str(checksum_module("", &code)).unwrap());
         grid.command("test/thing/a", "run", json!({"text": "x".repeat(3_000)}));
         prop_assert_eq!(grid.command("test/thing/a", "sum", json!({})).done(), 0);
     }

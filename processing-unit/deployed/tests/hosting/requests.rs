@@ -112,7 +112,7 @@ fn pay(grid: &mut Grid) -> Outcome {
         .outcome
 }
 
-fn finish(grid: &mut Grid, result: &ServiceResult) -> ServiceRequest {
+fn finish_service_request(grid: &mut Grid, result: &ServiceResult) -> ServiceRequest {
     let request = grid.service_requests.remove(0);
     grid.apply(request.from.key, |units, entry| {
         units.finish_request(entry, &request, result.clone())
@@ -125,7 +125,7 @@ fn finish(grid: &mut Grid, result: &ServiceResult) -> ServiceRequest {
 /// Begins a payment whose service is reachable.
 fn send_payment(grid: &mut Grid) -> ServiceRequest {
     assert!(matches!(pay(grid), Outcome::Done(_)));
-    finish(grid, &ServiceResult::Reachable)
+    finish_service_request(grid, &ServiceResult::Reachable)
 }
 
 fn to_json(value: &Value) -> Json {
@@ -174,7 +174,7 @@ fn a_service_that_charges_and_hangs_gives_unknown_and_then_a_late_answer() {
     grid.run_for(500);
     assert_order(&grid, "unknown", 1, false);
     grid.run_for(60_000);
-    let sent = finish(&mut grid, &charged());
+    let sent = finish_service_request(&mut grid, &charged());
     assert_eq!(
         (probe.may_send, sent.may_send, sent.key),
         (false, true, probe.key)
@@ -182,7 +182,7 @@ fn a_service_that_charges_and_hangs_gives_unknown_and_then_a_late_answer() {
     assert_order(&grid, "ok", 2, true);
 
     pay(&mut grid);
-    let unsent = finish(&mut grid, &ServiceResult::NotSent("it is down".to_owned()));
+    let unsent = finish_service_request(&mut grid, &ServiceResult::NotSent("it is down".to_owned()));
     assert_ne!(unsent.key, sent.key);
     assert_order(&grid, "not_done", 3, false);
     deploy(&mut grid, "");
@@ -200,10 +200,10 @@ fn a_failed_request_is_repeated_under_its_key_and_after_a_day_only_by_name() {
     let mut grid = new_grid();
     let key = send_payment(&mut grid).key;
     let failure = ServiceResult::Failed("too long".to_owned());
-    finish(&mut grid, &failure);
+    finish_service_request(&mut grid, &failure);
     assert_eq!(grid.stored(ORDER, "")["detail"], "too long");
     deploy(&mut grid, URL);
-    assert_eq!(finish(&mut grid, &failure).key, key);
+    assert_eq!(finish_service_request(&mut grid, &failure).key, key);
 
     resolve(
         &mut grid,
@@ -215,11 +215,11 @@ fn a_failed_request_is_repeated_under_its_key_and_after_a_day_only_by_name() {
     assert!(grid.service_requests.is_empty());
     assert!(grid.failed("features")[0].error.contains(&key.to_string()));
     resolve(&mut grid, Kind::Service, Resolution::Retry(None));
-    assert_eq!(finish(&mut grid, &charged()).key, key);
+    assert_eq!(finish_service_request(&mut grid, &charged()).key, key);
     assert_order(&grid, "ok", 2, true);
 
     send_payment(&mut grid);
-    finish(&mut grid, &ServiceResult::Dropped);
+    finish_service_request(&mut grid, &ServiceResult::Dropped);
     assert_order(&grid, "unknown", 3, false);
     assert_eq!(events(&mut grid, "grid.task_discarded").len(), 1);
     assert_eq!((grid.status().requests, grid.status().failed), (0, 0));
@@ -238,7 +238,7 @@ fn a_reply_that_fails_or_must_wait_is_kept_and_replaces_an_unhandled_unknown() {
     edit(&mut grid, state(&json!({"status": 7})));
     grid.run_for(1_000);
     assert_eq!(grid.status().failed, 1);
-    finish(&mut grid, &charged());
+    finish_service_request(&mut grid, &charged());
     assert_eq!(grid.status().failed, 1);
     edit(&mut grid, repair);
     resolve(&mut grid, Kind::Reply, Resolution::Retry(None));
@@ -250,7 +250,7 @@ fn a_reply_that_fails_or_must_wait_is_kept_and_replaces_an_unhandled_unknown() {
     assert!(matches!(pay(&mut grid), Outcome::Busy(_)));
     edit(&mut grid, Edit::Delete);
     grid.run_for(1_000);
-    finish(&mut grid, &charged());
+    finish_service_request(&mut grid, &charged());
     grid.run_for(5_000);
     assert_eq!(grid.stored(ORDER, ""), Value::Null);
     grid.is_memory_full = false;
@@ -272,7 +272,7 @@ fn the_answer_for_a_removed_unit_is_recorded_and_never_reaches_its_successor() {
     grid.run_for(5_000);
     deploy(&mut grid, URL);
     assert!(!has_url(&mut grid));
-    finish(&mut grid, &charged());
+    finish_service_request(&mut grid, &charged());
     assert_eq!(grid.stored(ORDER, ""), Value::Null);
     assert_eq!(
         events(&mut grid, "grid.request_abandoned")[0]["key"],

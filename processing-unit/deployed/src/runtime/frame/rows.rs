@@ -24,7 +24,7 @@ const CALL_MIGRATION_FUEL_MAX: u64 = 4 * CALL_FUEL_MAX;
 const COPY_FUEL: u64 = 20;
 /// In interface 1, `get` checks and copies a value even if the module never reads it.
 const GET_FUEL_PER_KIB: u64 = 128;
-/// The cost of passing a row that the call has deleted.
+/// The cost of skipping a row that the call has deleted.
 const SKIP_FUEL: u64 = 20;
 /// The cost of each row of a batch, and of looking it up from an index.
 const SCAN_FUEL: u64 = 60;
@@ -46,7 +46,7 @@ impl Frame {
         Ok(&self.member()?.draft)
     }
 
-    fn check_rows(&mut self) -> Result<(), Stop> {
+    fn check_row_access(&mut self) -> Result<(), Stop> {
         if self.access != Access::StateOnly {
             return Ok(());
         }
@@ -58,8 +58,8 @@ impl Frame {
         )))
     }
 
-    /// A row's value in its entity's shape. The stored row stays as it is, so a read never moves it within an index.
-    fn current(&self, draft: &Draft, row: RowRef<'_>, cost: &mut Cost) -> Result<Json, Stop> {
+    /// A row's value, migrated to its entity's shape. The stored row stays as it is, so a read never moves it within an index.
+    fn migrated_value(&self, draft: &Draft, row: RowRef<'_>, cost: &mut Cost) -> Result<Json, Stop> {
         match &self.scope {
             Some(scope) if row.shape != draft.totals().shape => {
                 check_migration_fuel(cost)?;
@@ -72,8 +72,8 @@ impl Frame {
         }
     }
 
-    /// Lends a read the counters for its own fuel and for conversions.
-    fn read<T>(
+    /// Runs `read` with two counters, for the handler's fuel and for the cost of row migrations, and charges both to the call.
+    fn metered_read<T>(
         &mut self,
         read: impl FnOnce(&Self, &mut u64, &mut Cost) -> Result<T, Stop>,
     ) -> Result<T, Stop> {
@@ -86,13 +86,13 @@ impl Frame {
 
     pub(crate) fn value(&mut self, key: &[u8]) -> Result<Option<Json>, Stop> {
         if !key.is_empty() {
-            self.check_rows()?;
+            self.check_row_access()?;
         }
-        self.read(|frame, _, cost| {
+        self.metered_read(|frame, _, cost| {
             let draft = frame.draft()?;
             draft
                 .row(text(key)?)
-                .map(|row| frame.current(draft, row, cost))
+                .map(|row| frame.migrated_value(draft, row, cost))
                 .transpose()
         })
     }
@@ -105,11 +105,11 @@ impl Frame {
     }
 
     pub(crate) fn next_key(&mut self, key: &[u8]) -> Result<i32, Stop> {
-        self.check_rows()?;
+        self.check_row_access()?;
         if self.access == Access::Small && self.has_written {
             self.effects.extra_fuel += COPY_FUEL * std::mem::take(&mut self.uncopied_rows);
         }
-        let next = self.read(|frame, fuel, _| {
+        let next = self.metered_read(|frame, fuel, _| {
             let above = (Bound::Excluded(text(key)?.as_bytes()), cell::ROWS.1);
             let cells = frame
                 .draft()?
@@ -126,7 +126,7 @@ impl Frame {
         let key = checked_key(key)?;
         match key {
             "" => self.member_mut()?.is_state_deleted = value.is_none(),
-            _ => self.check_rows()?,
+            _ => self.check_row_access()?,
         }
         self.has_written = true;
         let draft = &mut self.member_mut()?.draft;
@@ -161,8 +161,8 @@ impl Frame {
         index: Option<&IndexDefinition>,
         (reverse, limit): (bool, u32),
     ) -> Result<Batch, Stop> {
-        self.check_rows()?;
-        self.read(|frame, fuel, cost| {
+        self.check_row_access()?;
+        self.metered_read(|frame, fuel, cost| {
             let draft = frame.draft()?;
             let (mut batch, mut bytes, mut last) = (Batch::default(), 0, None::<CellRef<'_>>);
             for cell in draft.cells(range, reverse) {
@@ -188,7 +188,7 @@ impl Frame {
                     None => cell.row(),
                 };
                 let row = row.expect("each index entry has its row");
-                let value = frame.current(draft, row, cost)?;
+                let value = frame.migrated_value(draft, row, cost)?;
                 let key = row.key.split_once('/').map_or("", |(_, key)| key);
                 *fuel += SCAN_FUEL + index.map_or(0, |_| LOOKUP_FUEL);
                 bytes += key.len() + value.as_str().len();
@@ -274,13 +274,13 @@ impl Frame {
             release.interface.entity(entity).map_err(interface_error)?,
         );
         let Some(slot) = scope.slot.as_ref().filter(|_| declared.grouped) else {
-            let plain = if declared.grouped {
+            let ungrouped = if declared.grouped {
                 &called.entity
             } else {
                 entity
             };
             return Err(interface_error(format!(
-                "`{plain}` is not a grouped type: send a message or a request instead"
+                "`{ungrouped}` is not a grouped type: send a message or a request instead"
             )));
         };
         let address = Address::grouped(&called.unit, entity, id).map_err(limit_error)?;

@@ -142,9 +142,9 @@ fn only_long_commands_use_the_default_share() {
     };
     let long = Action::Batch(vec![operation("k", same); 10]);
     assert_eq!(
-        (0..20).find_map(|_| code(grid.act_as(anyone(), long.clone()))),
+        (0..20).find_map(|_| code(grid.command_as(anyone(), long.clone()))),
         Some(Code::Busy)
     );
     grid.run_for(400);
-    grid.act_as(anyone(), long).unwrap();
+    grid.command_as(anyone(), long).unwrap();
 }

@@ -101,7 +101,7 @@ impl Grid {
         self.change(SPACE, deployment(SPACE, definition)).unwrap();
     }
 
-    fn act_as(&mut self, caller: Caller, action: Action) -> spaces::Reply {
+    fn command_as(&mut self, caller: Caller, action: Action) -> spaces::Reply {
         match self.send(&Command::Space(spaces::Command {
             space: SPACE.to_owned(),
             caller,
@@ -113,7 +113,7 @@ impl Grid {
     }
 
     fn edit(&mut self, key: &str, edit: Edit) -> Result<Written, Rejection> {
-        match self.act_as(anyone(), Action::One(operation(key, edit)))? {
+        match self.command_as(anyone(), Action::One(operation(key, edit)))? {
             Done::One(written) => Ok(written),
             other => panic!("{other:?}"),
         }
@@ -124,7 +124,7 @@ impl Grid {
     }
 
     fn take(&mut self, source: Source, lease_ms: Option<u64>) -> Option<Entry> {
-        match self.act_as(
+        match self.command_as(
             anyone(),
             Action::Take(Take {
                 source,

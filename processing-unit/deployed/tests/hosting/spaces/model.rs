@@ -131,8 +131,8 @@ impl Model {
         }
     }
 
-    /// Accepts the grid's next version if it has risen. A rejected batch has none.
-    fn issue(&mut self, key: usize, version: Option<u64>) -> u64 {
+    /// Records the version from the grid's reply, and asserts that it has risen. `version` is `None` for a rejected batch.
+    fn record_version(&mut self, key: usize, version: Option<u64>) -> u64 {
         let last = &mut self.last_versions[partition_of(key)];
         let version = version.unwrap_or(*last + 1);
         assert!(std::mem::replace(last, version) < version);
@@ -197,7 +197,7 @@ impl Model {
             Verb::Release => new.leased_until = None,
         }
         if !matches!(verb, Verb::Renew) {
-            new.version = self.issue(*key, issued);
+            new.version = self.record_version(*key, issued);
         }
         if old.is_none() || matches!(verb, Verb::Release) {
             new.arrival = new.version;
@@ -208,7 +208,7 @@ impl Model {
 
     fn batch(&mut self, grid: &mut Grid, requests: &[Request]) {
         let operations = requests.iter().map(|request| self.operation(request));
-        let reply = grid.act_as(anyone(), Action::Batch(operations.collect()));
+        let reply = grid.command_as(anyone(), Action::Batch(operations.collect()));
         let mut next = self.clone();
         let expected = requests.iter().enumerate().try_for_each(|(at, request)| {
             let written = if let Ok(Done::Batch(all)) = &reply {
@@ -258,7 +258,7 @@ impl Model {
         assert_eq!(peeked.unwrap() == Found::Peek(None), expected.is_none());
         let taken = grid.take(source, lease_ms);
         if let Some((key, lease_ms)) = expected.zip(lease_ms) {
-            let version = self.issue(key, taken.as_ref().map(|entry| entry.version));
+            let version = self.record_version(key, taken.as_ref().map(|entry| entry.version));
             let stored = self.entries.get_mut(&key).unwrap();
             (stored.version, stored.leased_until) = (version, Some(grid.now + lease_ms));
             stored.deliveries += 1;

@@ -97,7 +97,7 @@ fn bad_input_changes_nothing() {
             Code::BadRequest,
         ),
     ] {
-        assert_eq!(code(grid.act_as(anyone(), action)), Some(expected));
+        assert_eq!(code(grid.command_as(anyone(), action)), Some(expected));
     }
     assert_eq!(grid.get("k").unwrap().version, version);
 }
@@ -241,9 +241,9 @@ fn each_permission_admits_only_its_operations() {
         };
         [
             code(grid.read_as(caller(), false, Read::Entry(key("k").id))),
-            code(grid.act_as(caller(), Action::One(operation("k", Edit::Delete)))),
-            code(grid.act_as(caller(), Action::Take(take))),
-            code(grid.act_as(
+            code(grid.command_as(caller(), Action::One(operation("k", Edit::Delete)))),
+            code(grid.command_as(caller(), Action::Take(take))),
+            code(grid.command_as(
                 caller(),
                 Action::One(operation("k", Edit::Ack { version: 1 })),
             )),
