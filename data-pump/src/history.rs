@@ -147,7 +147,7 @@ impl StoredHistory {
 
     /// Opens the history of a deployed unit's entity, which may have been deleted. `None` if the database has none.
     #[async_recursion]
-    pub async fn open_of_unit(
+    pub async fn open_unit_entity(
         database_url: &str,
         entity: Uuid,
     ) -> Result<Option<Self>, HistoryError> {
@@ -180,7 +180,11 @@ impl StoredHistory {
         decode: impl Fn(&str) -> serde_json::Result<C>,
         mut visit: impl FnMut(StoredChange<C>) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
-        let kinds = if self.is_unit_entity { UNIT_KINDS_FILTER } else { "" };
+        let kinds = if self.is_unit_entity {
+            UNIT_KINDS_FILTER
+        } else {
+            ""
+        };
         // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
         let mut rows = sqlx::query_as::<_, EncodedChange>(AssertSqlSafe(format!(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (

@@ -60,7 +60,7 @@ impl Application for NoApps {
         let mut rows = PlatformRows::default();
         for logged in changes {
             rows.changes.push(self.change_row(logged));
-            match logged.change.of_units() {
+            match logged.change.as_unit_change() {
                 Some(units::Change::Stored(row)) => rows.add(row, version(logged)),
                 Some(units::Change::Space(change)) => {
                     rows.add(&units::Row::from(change), version(logged))

@@ -38,14 +38,14 @@ pub enum SchemaError {
     /// A migration failed or was interrupted, and was rolled back. Fix the cause, such as a full disk or a missing privilege. The
     /// next attempt reruns the migration.
     #[error("migration {} of the tables did not end: {}", .1, explain(.0))]
-    Unfinished(#[source] sqlx::Error, i64),
+    MigrationFailed(#[source] sqlx::Error, i64),
     /// The database was created with the other value of `cluster.apps`.
     #[error(
         "the database was created by a grid with cluster.apps = {has_apps}, and this grid has {}; give this grid a new, \
          empty database, or start the grid that the database belongs to",
         !has_apps
     )]
-    OtherKind { has_apps: bool },
+    AppsMismatch { has_apps: bool },
     /// The server is too old. Upgrade it.
     #[error("PostgreSQL {found} is too old; {SERVER_MAJOR_MIN} or newer is needed")]
     TooOld {
@@ -60,8 +60,8 @@ impl SchemaError {
     pub fn is_retryable(&self) -> bool {
         match self {
             Self::Database(_) => true,
-            Self::Unfinished(error, _) => classify(error) == ErrorAction::Retry,
-            Self::Migration(_) | Self::OtherKind { .. } | Self::TooOld { .. } => false,
+            Self::MigrationFailed(error, _) => classify(error) == ErrorAction::Retry,
+            Self::Migration(_) | Self::AppsMismatch { .. } | Self::TooOld { .. } => false,
         }
     }
 }
@@ -94,7 +94,7 @@ pub async fn migrate(
             "there is no role to read reports with, and this database user may not make one: have an \
              administrator run the statement; the next start lets it read the reports"
         ),
-        RoleState::TooMuch { statement } => tracing::warn!(
+        RoleState::Overprivileged { statement } => tracing::warn!(
             statement,
             "every role may create tables in this database, including the report role: run the statement to revoke that"
         ),
@@ -159,7 +159,7 @@ async fn run_migrations(
         && has_apps != application.has_apps()
     {
         lock.release(connection).await?;
-        return Err(SchemaError::OtherKind { has_apps });
+        return Err(SchemaError::AppsMismatch { has_apps });
     }
     tracing::info!("the database's tables are brought up to date");
     let migrator = migrator(application);
@@ -167,7 +167,7 @@ async fn run_migrations(
     migrated.map_err(|error| match error {
         sqlx::migrate::MigrateError::Execute(error) => SchemaError::Database(error),
         sqlx::migrate::MigrateError::ExecuteMigration(error, version) => {
-            SchemaError::Unfinished(error, version)
+            SchemaError::MigrationFailed(error, version)
         }
         other => SchemaError::Migration(other),
     })?;

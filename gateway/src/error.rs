@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use crate::auth::tokens::jwks::KeysError;
 use crate::connection::tls::TlsError;
-use crate::people::tokens::jwks::KeysError;
 
 /// Why a gateway did not start. Nothing is running; the operator must correct it.
 #[derive(Debug, thiserror::Error)]

@@ -8,7 +8,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `connection`, `protocol` | sockets, HTTP, WebSocket sessions, and the wire format |
-//! | `people` | authentication, authorisation and the audit log |
+//! | `auth` | authentication, authorisation and the audit log |
 //! | `edge`, `quotas`, `body_budget` | limits on rates, lasting effects and memory |
 //! | [`calls`] | the call table, from which routes, messages and API documents are derived |
 //! | [`units`], [`spaces`] | the calls and routes of deployed units and of spaces |
@@ -26,6 +26,7 @@
 
 pub mod admin;
 pub mod application;
+pub mod auth;
 pub mod body_budget;
 pub mod cache;
 pub mod calls;
@@ -40,7 +41,6 @@ pub mod grid;
 mod no_apps;
 pub mod observe;
 pub mod pages;
-pub mod people;
 pub mod protocol;
 pub mod quotas;
 mod response_cache;
@@ -56,6 +56,12 @@ pub use admin::job_progress::{JobProgress, JobProgressSource};
 pub use admin::table::AdminRoutes;
 pub use admin::token::{AdminToken, AdminTokenError};
 pub use application::ApplicationFactory;
+pub use auth::audit::{AUDIT_LOG, audit_line, is_operator_record};
+pub use auth::login::Mode;
+pub use auth::tokens::jwks::KeysError;
+pub use auth::tokens::own_key::{
+    IdentityKey, IdentityPublicKey, IdentityPublicKeyError, TokenSpec,
+};
 pub use connection::tls::{TlsError, TlsOptions};
 pub use error::GatewayError;
 pub use failure::{Detail, Failure, Pending};
@@ -64,12 +70,6 @@ pub use no_apps::{PLATFORM_CALLS, no_apps};
 pub use observe::activity::Activity;
 pub use observe::request_stats::ServedRequests;
 pub use pages::folder::WebFiles;
-pub use people::audit::{AUDIT_LOG, audit_line, is_operator_record};
-pub use people::login::Mode;
-pub use people::tokens::jwks::KeysError;
-pub use people::tokens::own_key::{
-    IdentityKey, IdentityPublicKey, IdentityPublicKeyError, TokenSpec,
-};
 pub use protocol::SUBPROTOCOL;
 pub use protocol::code::ErrorCode;
 pub use shared::Shared;

@@ -58,6 +58,6 @@ impl Application for PlatformOnly {
 
     fn history_json(&self, change: &dyn AnyChange, (id, _): (Uuid, bool)) -> Option<JsonResult> {
         let typed: &Change = change.downcast()?;
-        (change.of_domain()?.kind().entity == id).then(|| to_raw_value(typed))
+        (change.as_domain_event()?.kind().entity == id).then(|| to_raw_value(typed))
     }
 }

@@ -36,9 +36,9 @@ impl dyn UnitKind {
 /// A change event of any [`UnitKind`].
 pub trait AnyChange: Any + Debug + Send + Sync {
     /// `None` for an event that declares no name and audience, and that only its application can handle.
-    fn of_domain(&self) -> Option<&dyn ChangeEvent>;
+    fn as_domain_event(&self) -> Option<&dyn ChangeEvent>;
 
-    fn of_units(&self) -> Option<&units::Change>;
+    fn as_unit_change(&self) -> Option<&units::Change>;
 }
 
 impl dyn AnyChange {
@@ -82,12 +82,12 @@ impl UnitKind for NoApps {
 }
 
 impl AnyChange for Change {
-    fn of_domain(&self) -> Option<&dyn ChangeEvent> {
+    fn as_domain_event(&self) -> Option<&dyn ChangeEvent> {
         let Self::Domain(Named(change)) = self;
         Some(&***change)
     }
 
-    fn of_units(&self) -> Option<&units::Change> {
+    fn as_unit_change(&self) -> Option<&units::Change> {
         let Self::Domain(Named(change)) = self;
         match &**change {
             DomainChange::Units(change) => Some(change),

@@ -13,7 +13,7 @@ const MAY_SPAWN: &[&str] = &[
     "cli/platform/src/security/audit_log.rs",
     "data-pump/src/export/mod.rs",
     "data-pump/src/pump/mod.rs",
-    "data-pump/src/pump/service_stats/deposits.rs",
+    "data-pump/src/pump/service_stats/uploads.rs",
     "gateway/src/tasks.rs",
     "grid/src/client/connection.rs",
     "grid/src/jobs/registry.rs",

@@ -6,8 +6,8 @@ use app_api_core::ticketing::map::layout_route;
 use axum::Router;
 use axum::http::Method;
 use gateway::Shared;
+use gateway::auth::authorisation::{Action, RouteRule};
 use gateway::calls::{Cost, Permission};
-use gateway::people::authorisation::{Action, RouteRule};
 
 use crate::payments::webhooks;
 use crate::ticketing::documents::{counter, downloads, mails, phones};
@@ -92,7 +92,7 @@ pub(crate) fn sources() -> String {
 
 #[cfg(test)]
 mod tests {
-    use gateway::people::authorisation::{RoutePermission, route_permission};
+    use gateway::auth::authorisation::{RoutePermission, route_permission};
 
     use super::*;
 

@@ -16,7 +16,7 @@ use cli_shared::context::Context;
 use cli_shared::failure::{ErrorReport, Failure, error_report};
 use cli_shared::output::Output;
 use data_pump::bare_rate;
-use data_pump::database::{Hidden, PrivateServer};
+use data_pump::database::{HiddenSocket, PrivateServer};
 use data_pump::pump::PumpOperator;
 use data_pump::verify::{DatabaseError, Verifier};
 use serde_json::{Value, json};
@@ -30,7 +30,7 @@ struct QueryHandler<'a> {
     context: &'a Context,
     api: Api,
     verifier: Option<Verifier>,
-    hidden: Option<Hidden>,
+    hidden: Option<HiddenSocket>,
 }
 
 /// Answers queries until standard input closes.

@@ -8,8 +8,8 @@ use crate::ended::shared::Shared;
 use crate::{ended, purchases};
 
 impl ApplicationTasks for Shared {
-    fn store_deposit(&self, deposit: Deposit) -> BoxFuture<'_, Option<Deposit>> {
-        Box::pin(purchases::store_deposit(&self.pump, deposit))
+    fn store_upload(&self, deposit: Deposit) -> BoxFuture<'_, Option<Deposit>> {
+        Box::pin(purchases::store_upload(&self.pump, deposit))
     }
 
     fn hand_over(&self) -> BoxFuture<'_, bool> {

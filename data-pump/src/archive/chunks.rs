@@ -68,7 +68,10 @@ impl<I: Iterator<Item = Vec<u8>>> Read for Chunks<I> {
             // Earlier builds compressed chunks without encrypting them.
             if chunk.first() == Some(&SEALED) {
                 let position = chunk_position(self.position.0, self.position.1, number);
-                chunk = self.keys.open(&position, &chunk).map_err(io::Error::other)?;
+                chunk = self
+                    .keys
+                    .open(&position, &chunk)
+                    .map_err(io::Error::other)?;
             }
             self.current = io::Cursor::new(zstd::bulk::decompress(&chunk, CHUNK_BYTES_MAX)?);
         }

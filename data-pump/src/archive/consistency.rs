@@ -167,7 +167,10 @@ impl ArchiveReader {
         while let Some(tear) = cut.shrink(&floors) {
             let (partition, _) = tear.ahead();
             let floor = floors[partition.0 as usize];
-            match self.index_before_tear(tear, (floor, cut.index(partition))).await {
+            match self
+                .index_before_tear(tear, (floor, cut.index(partition)))
+                .await
+            {
                 Ok(Some(index)) if index >= floor => {
                     let earlier = self.rebuild_with_history(
                         partition,
@@ -205,7 +208,10 @@ impl ArchiveReader {
         range: (u64, u64),
     ) -> Result<Option<u64>, ArchiveError> {
         let (partition, counter) = tear.ahead();
-        let Some((state, upto)) = self.snapshot_before_tears(partition, &[tear], range).await? else {
+        let Some((state, upto)) = self
+            .snapshot_before_tears(partition, &[tear], range)
+            .await?
+        else {
             return Ok(None);
         };
         let search = LastIndexWithinBound {

@@ -27,7 +27,9 @@ impl DrainedPositions {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.positions.lock().map_or(true, |positions| positions.is_empty())
+        self.positions
+            .lock()
+            .map_or(true, |positions| positions.is_empty())
     }
 
     /// Marks the partitions that have applied no entry since their writer drained. Call this after the node has stopped.

@@ -340,7 +340,9 @@ impl ArchiveReader {
         &mut self,
         known_partitions: Option<u32>,
     ) -> Result<ArchiveExtent, ArchiveError> {
-        let rows = sqlx::query(EXTENT_QUERY).fetch_all(&mut self.connection).await?;
+        let rows = sqlx::query(EXTENT_QUERY)
+            .fetch_all(&mut self.connection)
+            .await?;
         let first = rows.first().ok_or(ArchiveError::NoArchive)?;
         let grid_id: Uuid = first.try_get("grid_id")?;
         let mut partitions: Option<i32> = None;

@@ -107,7 +107,7 @@ pub(crate) async fn due(
 }
 
 /// Whether the partition's writer has claimed the checkpoint in this term, which fences off all earlier writers.
-pub(crate) async fn is_open(
+pub(crate) async fn owns_checkpoint(
     connection: &mut PgConnection,
     owner: Owner,
 ) -> Result<bool, sqlx::Error> {

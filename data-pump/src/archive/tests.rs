@@ -96,7 +96,7 @@ impl Archive {
     }
 
     async fn with_log_and_seal(last: u64, seal: Option<Seal>) -> Option<Self> {
-        let database = TestDatabase::start_for_several().await?;
+        let database = TestDatabase::start_multi_connection().await?;
         let mut connection = database.migrated().await;
         let log = log(last);
         let (hashes, state) = states(&log);

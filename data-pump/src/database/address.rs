@@ -167,7 +167,8 @@ async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection,
     let mut connection = match connect(&options).await {
         // Like psql, fall back to plain text if TLS is only preferred.
         Err(error)
-            if matches!(options.get_ssl_mode(), PgSslMode::Prefer) && may_succeed_without_tls(&error) =>
+            if matches!(options.get_ssl_mode(), PgSslMode::Prefer)
+                && may_succeed_without_tls(&error) =>
         {
             let plain = options.clone().ssl_mode(PgSslMode::Disable);
             connect(&plain).await.map_err(|_| error)?

@@ -123,7 +123,10 @@ fn memory_mib() -> u64 {
 
 fn shared_buffers(memory_mib: u64) -> String {
     let (min, max) = SHARED_BUFFERS_MIB;
-    format!("{}MB", (memory_mib / SHARED_BUFFERS_DIVISOR).clamp(min, max))
+    format!(
+        "{}MB",
+        (memory_mib / SHARED_BUFFERS_DIVISOR).clamp(min, max)
+    )
 }
 
 fn choose<'a>(

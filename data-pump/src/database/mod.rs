@@ -47,7 +47,7 @@ pub use error::DatabaseError;
 pub use external::SERVER_MAJOR_MIN;
 pub(crate) use external::check_version as check_server_version;
 pub use owner::owner;
-pub use private::{Hidden, PrivateServer};
+pub use private::{HiddenSocket, PrivateServer};
 pub(crate) use queries::{connect_as, execute, has_table};
 pub(crate) use sqlstate::{ErrorAction, classify, sqlstate};
 pub(crate) use timeouts::{wait_for_outage, within};

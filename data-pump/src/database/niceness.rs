@@ -40,7 +40,9 @@ impl Sessions {
             {
                 tracing::debug!(%error, "cannot lower the CPU priority of a database session");
             }
-            if read_group(pid).is_none_or(|group| renice_autogroup(pid, &group, server_group.as_ref())) {
+            if read_group(pid)
+                .is_none_or(|group| renice_autogroup(pid, &group, server_group.as_ref()))
+            {
                 self.lowered.insert(pid);
             }
         }

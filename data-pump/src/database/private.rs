@@ -17,7 +17,7 @@ pub struct PrivateServer {
 
 /// A guard that keeps a server unreachable for new connections. Dropping it restores the socket.
 #[derive(Debug)]
-pub struct Hidden {
+pub struct HiddenSocket {
     socket: PathBuf,
     hidden_path: PathBuf,
 }
@@ -50,17 +50,18 @@ impl PrivateServer {
     ///
     /// # Errors
     /// [`DatabaseError::Io`] if the socket does not exist or cannot be renamed.
-    pub fn hide(&self) -> Result<Hidden, DatabaseError> {
+    pub fn hide(&self) -> Result<HiddenSocket, DatabaseError> {
         let hidden_path = self.socket.with_extension("hidden");
-        fs::rename(&self.socket, &hidden_path).map_err(DatabaseError::io("hide the server's socket"))?;
-        Ok(Hidden {
+        fs::rename(&self.socket, &hidden_path)
+            .map_err(DatabaseError::io("hide the server's socket"))?;
+        Ok(HiddenSocket {
             socket: self.socket.clone(),
             hidden_path,
         })
     }
 }
 
-impl Drop for Hidden {
+impl Drop for HiddenSocket {
     fn drop(&mut self) {
         // If the server has restarted, it has created a new socket, which is kept.
         if !self.socket.exists()

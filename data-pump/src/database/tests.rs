@@ -20,7 +20,7 @@ async fn access_error(url: &str) -> Option<AccessError> {
 
 #[tokio::test]
 async fn tls_is_used_as_the_url_requires() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let (authority, tls) = create_test_ca(database.folder.path());
@@ -56,7 +56,7 @@ async fn tls_is_used_as_the_url_requires() {
 
 #[tokio::test]
 async fn a_rejected_connection_reports_its_cause() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut owner = database.connect().await;
@@ -116,7 +116,7 @@ async fn a_rejected_connection_reports_its_cause() {
 
 #[tokio::test]
 async fn of_several_servers_the_one_that_takes_writes_is_found() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let network = TestProxy::start(&database, None).await;
@@ -128,7 +128,7 @@ async fn of_several_servers_the_one_that_takes_writes_is_found() {
 
 #[tokio::test]
 async fn a_query_that_the_network_drops_times_out() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let network = TestProxy::start(&database, None).await;

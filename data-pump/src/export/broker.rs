@@ -57,7 +57,8 @@ impl Connection {
         let name = format!("{}_CHECKPOINTS", settings.stream);
         // The checkpoints outlive a deleted stream, and were created with its replicas.
         let checkpoint_stream = stream::find(&jetstream, &name).await?;
-        let inherited = last_replicas.max(checkpoint_stream.map_or(1, |info| info.config.num_replicas));
+        let inherited =
+            last_replicas.max(checkpoint_stream.map_or(1, |info| info.config.num_replicas));
         let events = Config {
             name: settings.stream.clone(),
             subjects: vec![format!("{}.>", settings.subject_prefix)],

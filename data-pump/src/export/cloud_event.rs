@@ -114,7 +114,7 @@ impl Encoder {
         if position.1.as_millis() < self.since_ms {
             return Ok(None);
         }
-        if let Some(units::Change::Event(event)) = change.of_units() {
+        if let Some(units::Change::Event(event)) = change.as_unit_change() {
             let of = &event.of;
             let name = format!("unit.{}.{}.{}", of.unit, of.entity, event.name);
             if event.audience != Audience::Exported || !self.selection.has(&name) {
@@ -124,7 +124,7 @@ impl Encoder {
             let message = self.message(position, &name, Some((&address, of.key)), &event.data);
             return message.map(Some);
         }
-        if let Some(units::Change::Space(change)) = change.of_units() {
+        if let Some(units::Change::Space(change)) = change.as_unit_change() {
             return self.encode_space_change(position, change).transpose();
         }
         let exportable = self.application.exportable(change);

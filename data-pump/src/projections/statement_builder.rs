@@ -147,7 +147,9 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     pub fn insert(self, table: &str, mode: InsertMode) -> Statement {
         match mode {
             InsertMode::Replace => self.replace(table, ""),
-            InsertMode::Tolerant => self.insert_with_conflict_clause(table, "ON CONFLICT DO NOTHING"),
+            InsertMode::Tolerant => {
+                self.insert_with_conflict_clause(table, "ON CONFLICT DO NOTHING")
+            }
             InsertMode::Fast if self.suits_copy() => {
                 let names = list(self.arrays.iter().map(|array| array.name), ", ");
                 let check = type_check(&self.arrays);

@@ -160,7 +160,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_database_beside_the_nodes_is_known_as_such() {
-        let Some(database) = TestDatabase::start_for_several().await else {
+        let Some(database) = TestDatabase::start_multi_connection().await else {
             return;
         };
         let reading = read_clock(&mut database.connect().await)

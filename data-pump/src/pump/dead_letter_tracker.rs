@@ -136,7 +136,8 @@ impl DeadLetterTracker {
         while let Some(first) = conflicts.next() {
             let position = (first.log_index, first.seq);
             let mut text = first.description.clone();
-            while let Some(next) = conflicts.next_if(|next| (next.log_index, next.seq) == position) {
+            while let Some(next) = conflicts.next_if(|next| (next.log_index, next.seq) == position)
+            {
                 text.push_str("; ");
                 text.push_str(&next.description);
             }

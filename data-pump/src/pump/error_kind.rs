@@ -58,9 +58,9 @@ fn classify_driver_error(error: &sqlx::Error) -> WriterErrorKind {
 pub(super) fn access_error(error: &WriterFailure) -> Option<AccessError> {
     match error {
         WriterFailure::Write(WriteError::Database(error))
-        | WriterFailure::Schema(SchemaError::Database(error) | SchemaError::Unfinished(error, _)) => {
-            AccessError::of(error)
-        }
+        | WriterFailure::Schema(
+            SchemaError::Database(error) | SchemaError::MigrationFailed(error, _),
+        ) => AccessError::of(error),
         _ => None,
     }
 }
@@ -70,13 +70,13 @@ impl WriterErrorKind {
         match error {
             WriterFailure::Write(WriteError::Database(error))
             | WriterFailure::Schema(
-                SchemaError::Database(error) | SchemaError::Unfinished(error, _),
+                SchemaError::Database(error) | SchemaError::MigrationFailed(error, _),
             ) => classify_driver_error(error),
             WriterFailure::Write(WriteError::NoConnection { .. }) | WriterFailure::TimedOut => {
                 Self::DatabaseUnreachable
             }
             WriterFailure::Write(WriteError::ForeignGrid { .. })
-            | WriterFailure::Schema(SchemaError::OtherKind { .. }) => Self::ForeignDatabase,
+            | WriterFailure::Schema(SchemaError::AppsMismatch { .. }) => Self::ForeignDatabase,
             WriterFailure::Write(WriteError::RefillRejected { .. }) => Self::DatabaseRefuses,
             WriterFailure::Schema(SchemaError::Migration(_) | SchemaError::TooOld { .. }) => {
                 Self::DatabaseRefuses

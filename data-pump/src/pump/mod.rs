@@ -69,8 +69,8 @@ pub use error::{WriteError, WriterFailure};
 pub use error_kind::WriterErrorKind;
 pub use jobs::{DATABASE_FINDINGS, DATABASE_REMEDY, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
 use partition_writer::PartitionWriter;
-pub use service_stats::deposits::StatsReporter;
 pub use service_stats::hours::RequestStats;
+pub use service_stats::uploads::StatsReporter;
 pub use service_stats::{DatabaseRoute, Uploader, spool_files};
 pub use shared::{PumpContext, wall_clock_ms};
 pub use status::{FenceOutcomes, WriterState, WriterStatus};
@@ -200,7 +200,7 @@ impl Pump {
             jobs.run(&months::JOB, |job| months::run(context(), job)),
             jobs.run(&view_keeper::JOB, |job| view_keeper::run(context(), job)),
             jobs.run(&GATEWAY_UPLOADS_JOB, |_| {
-                service_stats::deposits::store_uploads(context(), tasks.clone(), uploads)
+                service_stats::uploads::store_uploads(context(), tasks.clone(), uploads)
             }),
             jobs.run(&snapshot_archiver::JOB, |job| {
                 snapshot_archiver::run(context(), job)
@@ -211,7 +211,9 @@ impl Pump {
             client: options.client,
             writers: Arc::new(receivers),
         };
-        let lag_publisher = jobs.start(&LAG_JOB, |job| publish_lag(statuses.clone(), writer_jobs, job));
+        let lag_publisher = jobs.start(&LAG_JOB, |job| {
+            publish_lag(statuses.clone(), writer_jobs, job)
+        });
         drop(entered);
         let mut pump = Self {
             tasks,

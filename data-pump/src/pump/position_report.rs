@@ -57,7 +57,9 @@ impl PositionReporter {
     pub(super) fn send(&mut self, client: &GridClient<Platform>, partition: PartitionId) {
         let unreported = self.unreported();
         let is_due = unreported >= REPORT_ENTRIES
-            || self.sent_at.is_none_or(|sent_at| sent_at.elapsed() >= REPORT_INTERVAL);
+            || self
+                .sent_at
+                .is_none_or(|sent_at| sent_at.elapsed() >= REPORT_INTERVAL);
         let is_in_flight = self
             .in_flight
             .as_ref()

@@ -156,7 +156,7 @@ async fn maintain(
     let mut due = within(WRITE_WAIT, snapshots::due(&mut lease, partition, policy)).await?;
     if due.is_none()
         && readable.get(&partition) != Some(&owner.epoch)
-        && within(WRITE_WAIT, snapshots::is_open(&mut lease, owner)).await?
+        && within(WRITE_WAIT, snapshots::owns_checkpoint(&mut lease, owner)).await?
     {
         let used = within(WRITE_WAIT, keys_used(&mut lease, partition, Target::END)).await?;
         if used.iter().all(|id| shared.seal.has_key(*id)) {

@@ -15,7 +15,7 @@ pub type StartTasks = fn(Arc<PumpContext>, PathBuf, &mut Vec<Task>) -> Arc<dyn A
 
 pub trait ApplicationTasks: Debug + Send + Sync {
     /// Stores a standalone gateway's upload, or returns it if it is not the application's.
-    fn store_deposit(&self, upload: Deposit) -> BoxFuture<'_, Option<Deposit>>;
+    fn store_upload(&self, upload: Deposit) -> BoxFuture<'_, Option<Deposit>>;
 
     /// See [`Pump::hand_over`](super::Pump::hand_over).
     fn hand_over(&self) -> BoxFuture<'_, bool>;

@@ -180,7 +180,9 @@ impl WritePosition {
             let writing = rows.write(&mut attempt, partition, InsertMode::Tolerant);
             match writing.await {
                 Ok(applied) => {
-                    tracker.add_applied(&mut attempt, &writable, applied).await?;
+                    tracker
+                        .add_applied(&mut attempt, &writable, applied)
+                        .await?;
                     attempt.commit().await?;
                 }
                 Err(error) if classify(&error) == ErrorAction::DeadLetter => {

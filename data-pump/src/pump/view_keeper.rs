@@ -38,7 +38,7 @@ pub(super) static JOB: JobSpec = JobSpec::new(
 
 /// Whether the change completes a deployment, a rollback or a removal.
 pub(super) fn affects_views(change: &dyn AnyChange) -> bool {
-    matches!(change.of_units(), Some(units::Change::Deployed(_)))
+    matches!(change.as_unit_change(), Some(units::Change::Deployed(_)))
 }
 
 pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {

@@ -47,7 +47,7 @@ impl Selection {
     /// Checks that the report exists and supports these filters, without querying the database.
     ///
     /// # Errors
-    /// [`ReportError::Unknown`], [`ReportError::FilterNotTaken`].
+    /// [`ReportError::Unknown`], [`ReportError::UnsupportedFilter`].
     pub fn check(&self, application: &dyn Application, name: &str) -> Result<(), ReportError> {
         statement(application, name, self, None).map(|_| ())
     }
@@ -100,7 +100,7 @@ pub enum ReportError {
     },
     /// The report does not support this filter. The message lists the supported filters.
     #[error("the report `{}` cannot be narrowed by {filter}: {}", .report.name, supported_filters(.report))]
-    FilterNotTaken {
+    UnsupportedFilter {
         report: &'static Report,
         /// The unsupported filter: an event, an auction, a sale or a time.
         filter: &'static str,
@@ -110,7 +110,7 @@ pub enum ReportError {
         "the database has no view {0} yet: the first node that writes to it makes it; is this the grid's \
          database?"
     )]
-    NotThere(String),
+    ViewMissing(String),
     /// The database user may not read the view. Use another, or grant it the role.
     #[error(
         "this database user may not read {0}: use the role {role}, or GRANT {role} TO the user",
@@ -155,7 +155,7 @@ pub fn statement(
         known: application.reports().map(|report| report.name).collect(),
     };
     let report = application.report(name).ok_or_else(unknown)?;
-    let unsupported = |filter| ReportError::FilterNotTaken { report, filter };
+    let unsupported = |filter| ReportError::UnsupportedFilter { report, filter };
     let mut conditions = Vec::new();
     for (id, is_supported, column, filter) in [
         (selection.event_id, report.by_event, "event_id", "an event"),
@@ -227,7 +227,7 @@ async fn connect_for(
 
 fn query_error(report: &Report, error: sqlx::Error) -> ReportError {
     match sqlstate(&error).as_deref() {
-        Some(UNDEFINED_TABLE) => ReportError::NotThere(report.view()),
+        Some(UNDEFINED_TABLE) => ReportError::ViewMissing(report.view()),
         Some(INSUFFICIENT_PRIVILEGE) => ReportError::Forbidden(report.view()),
         _ => ReportError::Database(error),
     }

@@ -26,7 +26,7 @@ pub enum RoleState {
         statement: String,
     },
     /// The role can read every report, but can also create tables, because the database grants that to `PUBLIC`.
-    TooMuch {
+    Overprivileged {
         /// SQL for an administrator to run, which revokes that privilege.
         statement: String,
     },
@@ -111,7 +111,7 @@ pub(crate) async fn grant_views(
     .fetch_one(connection)
     .await?;
     Ok(if can_create {
-        RoleState::TooMuch {
+        RoleState::Overprivileged {
             statement: format!("REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"),
         }
     } else {

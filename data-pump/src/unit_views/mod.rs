@@ -135,7 +135,11 @@ fn manifest_of(record: &str) -> Result<Manifest, String> {
 }
 
 /// The wanted views, by their names in `unit_views`.
-fn definitions(unit: &str, manifest: &Manifest, has_report_role: bool) -> Vec<(String, Definition)> {
+fn definitions(
+    unit: &str,
+    manifest: &Manifest,
+    has_report_role: bool,
+) -> Vec<(String, Definition)> {
     let mut wanted = Vec::new();
     for entity in &manifest.entities {
         for (name, collection, schema) in entity.views() {

@@ -200,7 +200,7 @@ async fn decimals_times_and_uuids_get_their_types_only_from_interface_2() {
 
 #[tokio::test]
 async fn readers_and_users_objects_delay_a_view_and_are_never_harmed() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let sql = &mut database.migrated().await;
@@ -239,7 +239,10 @@ async fn readers_and_users_objects_delay_a_view_and_are_never_harmed() {
 
     deploy(position, sql, &object(&json!({"b": flag}))).await;
     let applied = outdated[0].apply(sql).await;
-    assert!(matches!(applied, Err(StepError::ConcurrentChange)), "{applied:?}");
+    assert!(
+        matches!(applied, Err(StepError::ConcurrentChange)),
+        "{applied:?}"
+    );
     fails_with(sql, "depends on it").await;
     run(sql, "DROP VIEW mine; CREATE ROLE \"An analyst\"; GRANT SELECT ON unit_shop.cart TO \"An analyst\"").await;
     settle(sql).await;

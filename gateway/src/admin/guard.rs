@@ -8,9 +8,9 @@ use axum::response::Response;
 use super::access::DenialReason;
 use super::routes::{GUARDED, PREFIX};
 use super::table::{Access, access_of};
+use crate::auth::audit::AUDIT_LOG;
+use crate::auth::{Bearer, PeerAddress};
 use crate::failure::{Detail, Failure};
-use crate::people::audit::AUDIT_LOG;
-use crate::people::{Bearer, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
@@ -100,7 +100,7 @@ pub(crate) fn guard(
                 admin.refused(reason, request);
             }
             let audit = &shared.identity.audit;
-            audit.refused_operator(address, reason, name, &method_and_path(request));
+            audit.record_admin_rejection(address, reason, name, &method_and_path(request));
             return Err(failure_of(denial.reason));
         }
     };

@@ -246,7 +246,8 @@ fn warnings(before: &MembershipStatus, action: &MemberAction, moves: &[Move]) ->
             risk.groups_in_words()
         ),
     });
-    let drops_to_one_replica = *action == MemberAction::SetReplicas { replicas: 1 } && before.map.replicas > 1;
+    let drops_to_one_replica =
+        *action == MemberAction::SetReplicas { replicas: 1 } && before.map.replicas > 1;
     let single = drops_to_one_replica.then(|| Warning {
         code: "single_replica",
         message: "with one replica, a stopped node stops its partitions, and a lost disk loses their data"

@@ -50,7 +50,7 @@ impl std::str::FromStr for RowCursor {
 
     fn from_str(text: &str) -> Result<Self, ()> {
         let (entity, key) = text.split_once('.').ok_or(())?;
-        let key = String::from_utf8(ordering::entry_of(key).ok_or(())?);
+        let key = String::from_utf8(ordering::decode_cursor(key).ok_or(())?);
         Ok(Self(entity.parse().map_err(drop)?, key.map_err(drop)?))
     }
 }

@@ -3,8 +3,8 @@
 use axum::extract::Path;
 use processing_unit::UserId;
 
+use crate::auth::sessions;
 use crate::connection::http::{self, AuthenticatedCaller, HttpResult, ok};
-use crate::people::sessions;
 use crate::shared::SharedState;
 
 pub(super) async fn revoke(

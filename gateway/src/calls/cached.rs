@@ -10,8 +10,8 @@ use super::context::{CallResult, Work};
 use super::operation::Requester;
 use super::partial::{OtherFields, without};
 use super::raw_request::RawRequest;
+use crate::auth::Caller;
 use crate::failure::Failure;
-use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 

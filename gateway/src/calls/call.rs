@@ -15,11 +15,11 @@ use super::context::{CallContext, CallResponse, Work};
 use super::operation::Requester;
 use super::raw_request::{PathValues, RawRequest, path_param_names};
 use super::{cached, partial};
+use crate::auth::authorisation::{Action, Permission};
+use crate::auth::second_factor;
 use crate::connection::inbox::Inbox;
 use crate::failure::{Failure, Pending};
 use crate::grid::scatter::Coverage;
-use crate::people::authorisation::{Action, Permission};
-use crate::people::second_factor;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::misplaced::{EffectiveRequest, KnownFields, Place, query_as_json};
 use crate::protocol::page::Paging;
@@ -508,8 +508,8 @@ impl Call {
         }
         let quota = self.quota.unwrap_or(Quota::Commands);
         if !self.is_command()
-            || matches!(quota, Quota::OfUnit)
-            || !quotas::apply_to(shared, &by.caller)
+            || matches!(quota, Quota::PerUnit)
+            || !quotas::is_subject_to_quotas(shared, &by.caller)
         {
             return Ok(work);
         }

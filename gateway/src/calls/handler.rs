@@ -9,8 +9,8 @@ use serde::de::DeserializeOwned;
 use super::call::{Call, Decoded, Signature, StartFn};
 use super::context::{CallContext, CallResponse, CallResult};
 use super::raw_request::{PathParams, RawRequest, query_fields};
+use crate::auth::authorisation::Permission;
 use crate::failure::Failure;
-use crate::people::authorisation::Permission;
 use crate::protocol::unknown_fields::schema_of;
 
 /// `async fn(CallContext, path parameters, request) -> Result<response, Failure>`, for a request of any lifetime.

@@ -21,7 +21,7 @@ mod raw_request;
 mod table;
 mod untagged;
 
-pub use crate::people::authorisation::Permission;
+pub use crate::auth::authorisation::Permission;
 pub use call::{BodyGuard, Call, Cost, Decoded, Signature, StartFn};
 pub use context::{CallContext, CallResponse, CallResult, Positioned, Work};
 pub use handler::{Input, Serve};

@@ -13,10 +13,10 @@ use serde::Serialize;
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::auth::Caller;
 use crate::effects;
 use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
-use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 
 /// A caller with the key they gave.
@@ -48,7 +48,7 @@ impl Requester<'_> {
 
 /// An id that follows from the command's key: a retry mints the same one.
 pub fn derived_bits(key: CommandKey, purpose: &[u8]) -> u128 {
-    key.of_part(purpose).key.0
+    key.subkey(purpose).key.0
 }
 
 pub fn derived_id(key: CommandKey, purpose: &[u8]) -> Uuid {

@@ -7,7 +7,7 @@ use grid_core::FixedHashMap;
 use uuid::Uuid;
 
 use super::call::Call;
-use crate::people::authorisation::Permission;
+use crate::auth::authorisation::Permission;
 
 /// A kind of topic that clients subscribe to by name.
 #[derive(Clone, Copy, Debug)]

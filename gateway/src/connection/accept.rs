@@ -22,11 +22,11 @@ use tokio::sync::Semaphore;
 use super::http::{problem, router};
 use super::tls::{self, TlsTerminator};
 use super::upgrade::ConnectionPermit;
+use crate::auth::PeerAddress;
 use crate::edge::exchange::{Exchanges, TimedSocket};
 use crate::edge::handshakes::Handshake;
 use crate::edge::{Peer, SLOT_RETRY_AFTER_MS};
 use crate::failure::{Detail, Failure};
-use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
@@ -185,7 +185,7 @@ async fn serve_tls(
     };
     let accepted = tokio::select! {
         accepted = tokio::time::timeout(timeout, accepting) => accepted,
-        () = handshake.displaced() => return,
+        () = handshake.evicted() => return,
         () = shared.tasks.stopping.cancelled() => return,
     };
     let failed = match accepted {
@@ -237,7 +237,9 @@ async fn serve<I>(
                 // The request raced with the connection's eviction. Clients retry it on another connection.
                 std::future::pending::<()>().await;
             }
-            responding.await.map(|response| exchanges.answer(response))
+            responding
+                .await
+                .map(|response| exchanges.track_response(response))
         }
     });
     let answer_timeout = Duration::from_millis(shared.settings.edge.answer_timeout_ms);
@@ -259,7 +261,7 @@ async fn serve<I>(
     };
     let result = tokio::select! {
         result = connection.as_mut() => result,
-        () = handshake.displaced() => return,
+        () = handshake.evicted() => return,
         () = first_request_timeout => return,
         () = exchanges.evicted() => {
             connection.as_mut().graceful_shutdown();

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
+use crate::auth::{Caller, Identity};
 use crate::edge::Rng;
 use crate::observe::request_stats::RequestStats;
-use crate::people::{Caller, Identity};
 use crate::topics::{EndReason, Outlet};
 
 /// The target rate at which the clients of a stopping gateway reconnect to the other gateways.

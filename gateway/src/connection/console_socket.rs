@@ -20,8 +20,8 @@ use super::http::HttpResult;
 use super::transport::Transport;
 use super::upgrade::{self, ConnectionPermit};
 use crate::admin::AdminAccess;
+use crate::auth::PeerAddress;
 use crate::edge::Peer;
-use crate::people::PeerAddress;
 use crate::shared::{Shared, SharedState};
 
 /// How long a client may take to send the token, or to read an overview.
@@ -100,7 +100,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         Err(denial) => denial,
     };
     let (reason, name) = (denial.reason, denial.operator.as_deref());
-    audit.refused_operator(address, reason.as_str(), name, "GET /admin/live");
+    audit.record_admin_rejection(address, reason.as_str(), name, "GET /admin/live");
     Some((WRONG_TOKEN, reason.message()))
 }
 

@@ -116,7 +116,9 @@ impl LibrarySocket {
             126..65_536 => 4,
             _ => 10,
         };
-        self.buffered_bytes = self.buffered_bytes.saturating_sub(head + MASK_BYTES + bytes);
+        self.buffered_bytes = self
+            .buffered_bytes
+            .saturating_sub(head + MASK_BYTES + bytes);
     }
 }
 
@@ -140,7 +142,9 @@ impl AsyncRead for LibrarySocket {
         }
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;
-        self.buffered_bytes = self.buffered_bytes.saturating_add(buffer.filled().len() - before);
+        self.buffered_bytes = self
+            .buffered_bytes
+            .saturating_add(buffer.filled().len() - before);
         Poll::Ready(Ok(()))
     }
 }

@@ -79,7 +79,8 @@ pub(crate) async fn keep_probing(shared: &Shared) {
         if let Some(reason) = reason.filter(|_| was_ready && !shared.is_draining()) {
             tracing::warn!(reason, "the gateway is no longer ready; see `grid doctor`");
         }
-        let is_steady = was_ready && reason.is_none() && !has_recent_fault && !round.peers.is_in_minority;
+        let is_steady =
+            was_ready && reason.is_none() && !has_recent_fault && !round.peers.is_in_minority;
         let is_grid_slow =
             !round.has_answer && !round.peers.is_in_minority && round.peers.working.is_empty();
         wait = if is_grid_slow {

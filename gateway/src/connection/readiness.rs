@@ -82,7 +82,10 @@ pub(super) struct ProbeHistory {
 impl ProbeHistory {
     /// Why the gateway should get no clients.
     pub(super) fn unready_reason(&self, now: Instant) -> Option<&'static str> {
-        if let Some(faults) = self.faults.filter(|faults| now - faults.last < faults.cooldown) {
+        if let Some(faults) = self
+            .faults
+            .filter(|faults| now - faults.last < faults.cooldown)
+        {
             Some(faults.reason)
         } else if self.answered_at.is_none_or(|at| now - at > SILENCE_MAX) {
             Some("no partition answers")

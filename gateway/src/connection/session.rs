@@ -25,10 +25,10 @@ use super::socket::{Incoming, Socket};
 use super::transport::{ConnectionSocket, Transport};
 use super::watches::Watches;
 use super::work::WorkOutcome;
-use crate::edge::{Quota, Rate, RateLimit};
+use crate::auth::Caller;
+use crate::edge::{Quota, RateLimit, TokenBucket};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
-use crate::people::Caller;
 use crate::protocol::message;
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::quotas::has_staff_role;
@@ -67,7 +67,7 @@ pub(super) struct Session {
     has_yielded: bool,
     pub(super) inbox: Option<Box<dyn Inbox>>,
     pub(super) watches: Option<Box<Watches>>,
-    messages: Rate,
+    messages: TokenBucket,
     opened: Instant,
     pub(super) last_received: Instant,
     pinged: Instant,
@@ -151,7 +151,7 @@ pub(super) async fn run(
         has_yielded: false,
         inbox: None,
         watches: None,
-        messages: Rate::default(),
+        messages: TokenBucket::default(),
         opened: now,
         last_received: now,
         pinged: now,
@@ -401,7 +401,8 @@ impl Session {
     /// The retry delay in milliseconds, if the limit is exceeded.
     pub(super) fn count_message(&self) -> Result<(), u64> {
         let since = self.last_received.saturating_duration_since(self.opened);
-        self.messages.take(MESSAGE_RATE_LIMIT, since.as_nanos() as u64)
+        self.messages
+            .take(MESSAGE_RATE_LIMIT, since.as_nanos() as u64)
     }
 
     /// Applies a refreshed token.

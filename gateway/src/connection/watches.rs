@@ -12,7 +12,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::in_flight::InFlight;
 use super::socket::Socket;
 use super::work::WorkOutcome;
-use crate::people::Caller;
+use crate::auth::Caller;
 use crate::protocol::topic::Topic;
 use crate::shared::Shared;
 use crate::spaces::watch::{BACKLOG_BYTES_MAX, Outgoing, Reader, Watch};

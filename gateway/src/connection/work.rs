@@ -12,13 +12,13 @@ use tracing::Instrument;
 
 use super::admission::WorkPermit;
 use super::strays;
+use crate::auth::Caller;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::large::LargeRequest;
 use crate::calls::{CallResult, RawRequest, Requester, Work};
 use crate::effects;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
-use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::frame::Frame;
 use crate::protocol::message::{self, BatchAnswer, Empty};
@@ -29,8 +29,8 @@ use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
 use crate::quotas::has_staff_role;
 use crate::shared::Shared;
+use crate::spaces::limit_batch_reads;
 use crate::spaces::watch::Watch;
-use crate::spaces::within_batch;
 use crate::topics::{Opening, ResumeRequest, Subscriber};
 
 /// The maximum size of a list in a WebSocket reply. Many replies can queue up for a client that does not read.
@@ -142,7 +142,7 @@ async fn batched<'a>(
 ) -> BatchAnswer<'a> {
     let request = request.as_ref().map_err(Bytes::clone)?;
     let (call, started) = (request.message().call, Instant::now());
-    let result = within_batch(call, start(shared, caller, request).await, read_bytes);
+    let result = limit_batch_reads(call, start(shared, caller, request).await, read_bytes);
     let kind = RequestKind::Call(call.number);
     shared.metrics.finished(kind, &result, started.elapsed());
     match result {

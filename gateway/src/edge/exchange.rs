@@ -64,7 +64,10 @@ impl Exchanges {
     }
 
     /// Wraps a response to detect its end. An upgrade is not tracked, because the connection stops being HTTP.
-    pub(crate) fn answer(self: Arc<Self>, response: Response<Body>) -> Response<TrackedBody> {
+    pub(crate) fn track_response(
+        self: Arc<Self>,
+        response: Response<Body>,
+    ) -> Response<TrackedBody> {
         let is_upgrade = response.status() == StatusCode::SWITCHING_PROTOCOLS;
         let exchanges = (!is_upgrade).then_some(self);
         response.map(|body| TrackedBody { body, exchanges })

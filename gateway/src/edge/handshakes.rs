@@ -18,7 +18,7 @@ pub(crate) struct Handshakes {
     waiting: Mutex<BTreeMap<u64, Arc<Notify>>>,
     next: AtomicU64,
     max: usize,
-    displaced: Counter,
+    evicted: Counter,
 }
 
 /// A connection's entry in the set, until it is finished or dropped.
@@ -35,7 +35,7 @@ impl Handshakes {
             waiting: Mutex::default(),
             next: AtomicU64::new(0),
             max: max.max(1),
-            displaced: metrics::counter!("gateway_handshakes_displaced_total"),
+            evicted: metrics::counter!("gateway_handshakes_displaced_total"),
         })
     }
 
@@ -48,7 +48,7 @@ impl Handshakes {
             && let Some((_, oldest)) = waiting.pop_first()
         {
             oldest.notify_one();
-            self.displaced.increment(1);
+            self.evicted.increment(1);
         }
         waiting.insert(number, Arc::clone(&eviction));
         drop(waiting);
@@ -67,7 +67,7 @@ impl Handshake {
     }
 
     /// Completes when the connection is evicted, which cannot happen after `finish`.
-    pub(crate) async fn displaced(&self) {
+    pub(crate) async fn evicted(&self) {
         self.eviction.notified().await;
     }
 }
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn the_oldest_handshake_is_evicted_and_finished_ones_are_not() {
         let all = Handshakes::new(2);
-        let is_displaced = |handshake: &Handshake| handshake.displaced().now_or_never().is_some();
+        let is_displaced = |handshake: &Handshake| handshake.evicted().now_or_never().is_some();
         let (first, second) = (all.begin(), all.begin());
         first.finish();
         let third = all.begin();

@@ -34,13 +34,13 @@ use std::time::{Duration, Instant};
 use grid_config::{GatewaySettings, Network};
 use metrics::Counter;
 
+use crate::auth::Caller;
 use crate::failure::Failure;
-use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use handshakes::Handshakes;
-pub(crate) use rate::{Rate, RateLimit};
+pub(crate) use rate::{RateLimit, TokenBucket};
 pub(crate) use rng::Rng;
-use table::{Limiters, ConnectionSlot, Table};
+use table::{ConnectionSlot, Limiters, Table};
 
 /// The retry delay for an address or user with too many connections. One may have closed by then.
 pub(crate) const SLOT_RETRY_AFTER_MS: u64 = 1_000;

@@ -40,11 +40,11 @@ impl RateLimit {
 
 /// A token bucket, which starts full.
 #[derive(Debug, Default)]
-pub(crate) struct Rate {
+pub(crate) struct TokenBucket {
     full_at_ns: AtomicU64,
 }
 
-impl Rate {
+impl TokenBucket {
     /// Takes one token.
     ///
     /// # Errors
@@ -80,7 +80,7 @@ mod tests {
 
     #[test]
     fn a_burst_passes_and_then_the_rate_holds() {
-        let (rate, limit) = (Rate::default(), RateLimit::per_s(10));
+        let (rate, limit) = (TokenBucket::default(), RateLimit::per_s(10));
         let now = NANOS_PER_S;
         let drawn = |now: u64| {
             std::iter::from_fn(|| rate.take(limit, now).ok())
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn a_slow_rate_allows_a_burst_and_then_one_at_a_time() {
         let (rate, limit) = (
-            Rate::default(),
+            TokenBucket::default(),
             RateLimit::burst(3, Duration::from_secs(60)),
         );
         let drawn = |now_s: u64| {
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn a_bulk_request_is_charged_and_can_always_pass_eventually() {
-        let (rate, limit) = (Rate::default(), RateLimit::per_s(10));
+        let (rate, limit) = (TokenBucket::default(), RateLimit::per_s(10));
         let drawn =
             |count, now| std::iter::from_fn(|| rate.take_many(count, limit, now).ok()).count();
         assert_eq!(drawn(10, 0), 5);
@@ -120,7 +120,10 @@ mod tests {
         assert_eq!(drawn(1_000, rested), 1);
         assert_eq!(rate.take(limit, rested), Err(100));
 
-        let (rate, limit) = (Rate::default(), RateLimit::burst(3, Duration::from_secs(2)));
+        let (rate, limit) = (
+            TokenBucket::default(),
+            RateLimit::burst(3, Duration::from_secs(2)),
+        );
         assert_eq!(std::iter::from_fn(|| rate.take(limit, 0).ok()).count(), 3);
         assert_eq!(rate.take(limit, 0), Err(2_000));
     }
@@ -128,7 +131,7 @@ mod tests {
     #[test]
     fn slow_and_fast_rates_let_one_through() {
         for count in [0, 1, u64::MAX] {
-            let rate = Rate::default();
+            let rate = TokenBucket::default();
             assert_eq!(rate.take(RateLimit::per_s(count), 0), Ok(()), "{count}");
         }
     }

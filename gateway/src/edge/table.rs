@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use xxhash_rust::xxh3;
 
-use super::rate::Rate;
+use super::rate::TokenBucket;
 
 /// The limit for a table's entries that no connection holds; about 12 MB.
 pub(crate) const ENTRIES_MAX: usize = 65_536;
@@ -27,12 +27,12 @@ const SHARD_ENTRIES_MAX: usize = ENTRIES_MAX / SHARDS;
 pub(crate) struct Limiters {
     open: AtomicUsize,
     idle: Mutex<Idle>,
-    pub(super) connects: Rate,
-    pub(super) requests: Rate,
-    pub(super) logouts: Rate,
-    pub(super) codes: Rate,
-    pub(super) logins: Rate,
-    pub(super) replays: Rate,
+    pub(super) connects: TokenBucket,
+    pub(super) requests: TokenBucket,
+    pub(super) logouts: TokenBucket,
+    pub(super) codes: TokenBucket,
+    pub(super) logins: TokenBucket,
+    pub(super) replays: TokenBucket,
 }
 
 /// Evictable connections by sequence number. The first has been idle longest.

@@ -38,7 +38,7 @@ pub struct CommandKey {
 
 impl CommandKey {
     /// Derives the key of a dependent command, so that a retry deduplicates both.
-    pub fn of_part(self, purpose: &[u8]) -> Self {
+    pub fn subkey(self, purpose: &[u8]) -> Self {
         let mut input = self.key.0.to_le_bytes().to_vec();
         input.extend_from_slice(purpose);
         let key = IdempotencyKey(xxh3_128(&input));

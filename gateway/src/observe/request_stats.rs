@@ -135,7 +135,11 @@ impl RequestStats {
             answered: self.bounds_ms.iter().map(|bound| (*bound, 0)).collect(),
             ..Activity::default()
         };
-        for counters in self.kinds.iter().filter(|counters| has_objective(counters.kind)) {
+        for counters in self
+            .kinds
+            .iter()
+            .filter(|counters| has_objective(counters.kind))
+        {
             totals.failed += counters.failed.load(Ordering::Relaxed);
             for ((_, total), sum) in totals.answered.iter_mut().zip(&counters.answered) {
                 *total += sum.load(Ordering::Relaxed);
@@ -152,7 +156,10 @@ impl RequestStats {
 
     /// The totals so far, always for the same kinds in the same order.
     pub(crate) fn read(&self) -> Vec<ServedRequests> {
-        let kinds = self.kinds.iter().filter(|counters| has_objective(counters.kind));
+        let kinds = self
+            .kinds
+            .iter()
+            .filter(|counters| has_objective(counters.kind));
         let read = |counters: &KindCounters| {
             let answered = counters.answered.iter();
             let answered = answered.map(|sum| sum.load(Ordering::Relaxed));

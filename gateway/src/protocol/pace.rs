@@ -53,7 +53,7 @@ impl Pace {
     }
 
     /// The index in a table of all paces.
-    pub fn place(self) -> usize {
+    pub fn index(self) -> usize {
         match self {
             Self::Immediate => 0,
             Self::Merged(index) => 1 + index,
@@ -69,7 +69,7 @@ impl Pace {
     }
 
     /// The effective pace for state updates, which are never sent more often than every `state_interval_ms`.
-    pub fn of_state(self, state_interval_ms: u64) -> Self {
+    pub fn for_state_updates(self, state_interval_ms: u64) -> Self {
         match self.interval_ms() {
             Some(interval_ms) if interval_ms > state_interval_ms => self,
             _ => Self::Immediate,
@@ -101,15 +101,15 @@ mod tests {
 
     #[test]
     fn every_pace_has_its_own_index() {
-        let indexes: Vec<usize> = Pace::all().map(Pace::place).collect();
+        let indexes: Vec<usize> = Pace::all().map(Pace::index).collect();
         assert_eq!(indexes, (0..Pace::COUNT).collect::<Vec<_>>());
     }
 
     #[test]
     fn seat_updates_are_no_faster_than_the_gateways_interval() {
         let twice_a_second = UpdatesPerS(2.0).pace().expect("not too rare");
-        assert_eq!(twice_a_second.of_state(200), twice_a_second);
-        assert_eq!(twice_a_second.of_state(500), Pace::Immediate);
-        assert_eq!(Pace::Immediate.of_state(200), Pace::Immediate);
+        assert_eq!(twice_a_second.for_state_updates(200), twice_a_second);
+        assert_eq!(twice_a_second.for_state_updates(500), Pace::Immediate);
+        assert_eq!(Pace::Immediate.for_state_updates(200), Pace::Immediate);
     }
 }

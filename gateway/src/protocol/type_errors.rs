@@ -118,7 +118,9 @@ fn explain(reason: &str, mut path: Vec<Step>, schema: &Value) -> String {
     let missing = reason.strip_prefix("missing field `");
     path.extend(missing.map(|name| Step::Field(name.trim_end_matches('`').to_owned())));
     let (mut name, mut schema) = (String::new(), schema);
-    let mut has_wrong_type = TYPE_ERROR_PREFIXES.iter().any(|start| reason.starts_with(start));
+    let mut has_wrong_type = TYPE_ERROR_PREFIXES
+        .iter()
+        .any(|start| reason.starts_with(start));
     for step in &path {
         let inner = alternatives(schema)
             .into_iter()

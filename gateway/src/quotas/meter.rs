@@ -3,8 +3,8 @@
 use futures_util::FutureExt as _;
 
 use super::{Meter, Usage, charge};
+use crate::auth::Caller;
 use crate::calls::{RawRequest, Work};
-use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
@@ -29,7 +29,7 @@ pub enum Quota {
     /// `mails` or `texts`, which the handler charges when it knows the recipient.
     Messages,
     /// The quotas of a deployed unit, which the handler charges when it knows the unit.
-    OfUnit,
+    PerUnit,
 }
 
 /// Runs a command's work, which has not started yet, within the caller's quotas.
@@ -45,7 +45,7 @@ pub(crate) fn metered<'a>(
         let bytes = charge(shared, caller, Usage::of(Meter::CommandBytes, bytes));
         let bytes = command.settle(bytes.await)?;
         let result = match quota {
-            Quota::Requests | Quota::Commands | Quota::Messages | Quota::OfUnit => work.await,
+            Quota::Requests | Quota::Commands | Quota::Messages | Quota::PerUnit => work.await,
             Quota::Each(meter) => match charge(shared, caller, Usage::one(meter)).await {
                 Ok(charge) => charge.settle(work.await),
                 Err(failure) => Err(failure),

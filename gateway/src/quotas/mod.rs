@@ -19,10 +19,10 @@ use smallvec::SmallVec;
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use crate::auth::{Caller, Role};
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::effects;
 use crate::failure::Failure;
-use crate::people::{Caller, Role};
 use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
 use crate::shared::Shared;
 use counters::{Counters, Debit, Exhausted, Scope};
@@ -141,7 +141,7 @@ pub(crate) fn has_staff_role(shared: &Shared, caller: Caller) -> bool {
 }
 
 /// Whether quotas apply to the caller at all.
-pub(crate) fn apply_to(shared: &Shared, caller: &Caller) -> bool {
+pub(crate) fn is_subject_to_quotas(shared: &Shared, caller: &Caller) -> bool {
     !shared.identity.is_trusted() && !caller.is_manager && !shared.edge.is_exempt(caller.address)
 }
 
@@ -283,7 +283,7 @@ fn network_of(address: IpAddr) -> u128 {
 /// # Errors
 /// `quota_exceeded`, with a time to wait; `rate_limited` while the caller's status cannot be read.
 pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Charge<'_>, Failure> {
-    if usage.amount == 0 || !apply_to(shared, &caller) {
+    if usage.amount == 0 || !is_subject_to_quotas(shared, &caller) {
         return Ok(Charge::default());
     }
     let mut class = Class::by_token(shared, caller);
@@ -306,7 +306,7 @@ pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Cha
             return charge_as(shared, (caller, verified_class), usage);
         }
         if is_partial {
-            return Err(unknown());
+            return Err(status_unavailable());
         }
     }
     Err(rejection(settings, usage.meter, exhausted))
@@ -351,7 +351,7 @@ pub fn exceeded(
 
 /// The rejection for a caller who may be entitled to reserved capacity, but whose lookup was partial. Clients retry it, unlike
 /// `quota_exceeded`.
-pub fn unknown() -> Failure {
+pub fn status_unavailable() -> Failure {
     let text = "the room for new users is used up, and your purchases cannot be looked up right now: try again shortly";
     Failure::retry_after(
         ErrorCode::RateLimited,

@@ -15,10 +15,10 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::errors::{failure_of, no_space};
 use super::reads::expect_space_answer;
+use crate::auth::Caller;
 use crate::calls::Operation;
 use crate::convert::now;
 use crate::failure::Failure;
-use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::quotas;
 use crate::shared::Shared;
@@ -144,7 +144,7 @@ impl Access {
                 is_open,
             },
             user: UserId(user.unwrap_or_default()),
-            metered: quotas::apply_to(shared, by).then_some(*by),
+            metered: quotas::is_subject_to_quotas(shared, by).then_some(*by),
         })
     }
 
@@ -271,7 +271,9 @@ impl Access {
         let partition = shared.grid.layout.partition_of(id);
         let local = shared.grid.client.read_under_lease(partition, |state| {
             let request = self.request(Read::Entry(id), grid::Read::Linearizable);
-            Some(expect_space_answer(shared.kind.units(state)?.query(&request)))
+            Some(expect_space_answer(
+                shared.kind.units(state)?.query(&request),
+            ))
         });
         let answer = match local.flatten() {
             Some(answer) => answer,

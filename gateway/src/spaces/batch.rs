@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::access::{Access, bytes_of};
 use super::calls::{
-    LEASE_MS, REQUEST_BYTES_MAX, parse_value, parse_number, command, operation, written,
+    LEASE_MS, REQUEST_BYTES_MAX, command, operation, parse_number, parse_value, written,
 };
 use super::errors::with_batch_position;
 use super::views::SpaceResult;

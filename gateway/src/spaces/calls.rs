@@ -98,7 +98,7 @@ pub(super) fn command<S: Input, A: CallResponse>(
     serve: impl for<'a> Serve<'a, (), S, A>,
 ) -> Call {
     Call::with_reader(name, (Method::POST, path), Watcher, serve, decode)
-        .quota(Quota::OfUnit)
+        .quota(Quota::PerUnit)
         .described_as(summary)
         .body_limit(REQUEST_BYTES_MAX)
         .with_raw_values()
@@ -109,7 +109,7 @@ fn decode<S: Input>(_: &Call, sent: RawRequest<'_>) -> Decoded<S> {
 }
 
 /// Replaces the answer of a read that exceeds its `batch` message's limit. `bytes` counts the earlier ones.
-pub(crate) fn within_batch(
+pub(crate) fn limit_batch_reads(
     call: &Call,
     result: Result<CallResult, Failure>,
     bytes: &AtomicUsize,
@@ -245,7 +245,8 @@ async fn write(
     sent: SpaceWrite,
 ) -> Result<SpaceWritten, Failure> {
     let (value, ttl_ms) = (sent.value, sent.ttl_ms);
-    let edit = move || parse_value("`value`", value.get()).map(|value| Edit::Write { value, ttl_ms });
+    let edit =
+        move || parse_value("`value`", value.get()).map(|value| Edit::Write { value, ttl_ms });
     change(
         &context,
         Permission::Write,
@@ -299,7 +300,8 @@ async fn patch(
     sent: SpacePatch,
 ) -> Result<SpaceWritten, Failure> {
     let (json, ttl_ms) = (sent.patch, sent.ttl_ms);
-    let edit = move || parse_value("`patch`", json.get()).map(|patch| Edit::Patch { patch, ttl_ms });
+    let edit =
+        move || parse_value("`patch`", json.get()).map(|patch| Edit::Patch { patch, ttl_ms });
     change(
         &context,
         Permission::Write,

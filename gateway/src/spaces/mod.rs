@@ -15,7 +15,7 @@ mod views;
 pub(crate) mod watch;
 
 pub(crate) use access::Access;
-pub(crate) use calls::{read_entry, within_batch};
+pub(crate) use calls::{limit_batch_reads, read_entry};
 pub use errors::CODES;
 
 use crate::calls::Call;

@@ -16,17 +16,17 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::access::{Access, fetch};
-use super::calls::{parse_value, operation, read_entry, written};
+use super::calls::{operation, parse_value, read_entry, written};
 use super::errors::{VERSION_CONFLICT, no_entry};
 use super::query::SpaceQuery;
 use super::views::SpaceWritten;
+use crate::auth::Caller;
 use crate::calls::RawRequest;
 use crate::connection::http::problem::problem;
 use crate::connection::http::{
     Body, HttpResult, Problem, caller_or_guest, created, idempotency_key, ok,
 };
 use crate::failure::{Detail, Failure};
-use crate::people::Caller;
 use crate::shared::{Shared, SharedState};
 use crate::units::space_openapi;
 

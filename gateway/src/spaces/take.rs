@@ -209,7 +209,8 @@ impl<'a> Taker<'a> {
         let existing_queue = self.shared.hub.takers.lock().find(&name);
         // Only a command finds the reply to an earlier try of this request.
         let recorded_in = self.sole_partition.filter(|_| self.by.key.is_some());
-        let is_idle = self.wait >= FEED_LAG && existing_queue.as_deref().is_some_and(TakerQueue::is_idle);
+        let is_idle =
+            self.wait >= FEED_LAG && existing_queue.as_deref().is_some_and(TakerQueue::is_idle);
         let first = match recorded_in {
             Some(partition) => self.send(partition, true).await?,
             None if is_idle => Attempt::Empty,

@@ -52,7 +52,7 @@ pub struct EventContext {
 
 impl dyn EventCodec {
     pub(super) fn route(&self, change: &dyn AnyChange) -> Option<Topic> {
-        let Some(change) = change.of_domain() else {
+        let Some(change) = change.as_domain_event() else {
             return self.topic_of(change);
         };
         match change.kind().audience {
@@ -65,7 +65,7 @@ impl dyn EventCodec {
     }
 
     pub(super) fn ring_event(&self, change: &dyn AnyChange, at: EventContext) -> Option<RingEvent> {
-        let Some(units::Change::Event(event)) = change.of_units() else {
+        let Some(units::Change::Event(event)) = change.as_unit_change() else {
             return self.encode(change, at);
         };
         let json = event_message(event, at.topic, at.cursor, at.at_ms);

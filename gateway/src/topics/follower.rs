@@ -192,7 +192,7 @@ impl Throttle {
     }
 
     fn schedule(&mut self, pace: Pace) {
-        let timer = &mut self.0[pace.place()];
+        let timer = &mut self.0[pace.index()];
         timer
             .next
             .get_or_insert_with(|| timer.not_before.max(Instant::now()));
@@ -200,12 +200,12 @@ impl Throttle {
 
     /// Waits until a pace is due, and starts its next interval.
     async fn due(&mut self) -> Pace {
-        let times = Pace::all().filter_map(|pace| Some((self.0[pace.place()].next?, pace)));
+        let times = Pace::all().filter_map(|pace| Some((self.0[pace.index()].next?, pace)));
         let Some((at, pace)) = times.min_by_key(|(at, _)| *at) else {
             return std::future::pending().await;
         };
         tokio::time::sleep_until(at).await;
-        let timer = &mut self.0[pace.place()];
+        let timer = &mut self.0[pace.index()];
         timer.next = None;
         timer.not_before = Instant::now() + timer.interval;
         pace

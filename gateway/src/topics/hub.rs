@@ -138,7 +138,7 @@ impl Hub {
     }
 
     /// Waits until a followed partition's changes have been dispatched up to a position.
-    pub(crate) async fn reach(&self, position: Cursor) -> Result<(), Failure> {
+    pub(crate) async fn wait_until_dispatched(&self, position: Cursor) -> Result<(), Failure> {
         let is_behind = || self.registry(position.partition).cursor().index < position.index;
         let reaching = async {
             while is_behind() {

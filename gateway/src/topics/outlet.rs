@@ -117,7 +117,8 @@ impl Outlet {
         if state.ended.is_some() {
             return false;
         }
-        let is_free = !state.task_owns_writer && state.queue.is_empty() && state.unwritten.is_empty();
+        let is_free =
+            !state.task_owns_writer && state.queue.is_empty() && state.unwritten.is_empty();
         let keeps_up = is_free || state.may_queue_state(delivery, self.queue_max);
         let verdict = state.subscriptions.action_for(delivery, keeps_up);
         match verdict {

@@ -45,7 +45,7 @@ pub struct ResumeRequest {
 #[derive(Clone, Copy, Debug)]
 pub enum SubscriptionStart {
     /// With a snapshot, because the client sent no cursor.
-    NotRequested,
+    NoCursor,
     /// With the events after the client's cursor.
     Since(ClientCursor),
     /// With a snapshot, because the cursor belongs to another epoch.
@@ -63,7 +63,7 @@ pub struct ClientCursor {
 impl ResumeRequest {
     pub fn read(&self, grid: &Grid, topic: Topic) -> Result<SubscriptionStart, Failure> {
         let Some(from) = &self.from else {
-            return Ok(SubscriptionStart::NotRequested);
+            return Ok(SubscriptionStart::NoCursor);
         };
         let is_other_epoch = |epoch: &String| *epoch != grid.epoch;
         if self.epoch.as_ref().is_some_and(is_other_epoch) {
@@ -82,13 +82,13 @@ impl ResumeRequest {
 
 /// Why the events after a cursor cannot be replayed.
 #[derive(Debug)]
-pub enum NoReplay {
+pub enum ReplayError {
     /// The events are gone, too many or too slow to read, or the cursor belongs to another history. The client gets a snapshot instead.
     NeedsSnapshot,
     /// The events are no longer in memory, but may be in the log.
     NotInMemory,
     /// A temporary failure. The client gets this error, with a retry delay.
-    Later(Failure),
+    Retryable(Failure),
 }
 
 /// The messages that a client has missed, and the cursor after which live events follow.
@@ -102,9 +102,9 @@ impl Hub {
         (last_seen, registered): (ClientCursor, Cursor),
         cached: impl Fn() -> Option<Missed>,
         read: impl Fn(Reach) -> F,
-    ) -> Result<Missed, NoReplay>
+    ) -> Result<Missed, ReplayError>
     where
-        F: Future<Output = Result<Missed, NoReplay>>,
+        F: Future<Output = Result<Missed, ReplayError>>,
     {
         if let Some(cached) = cached() {
             return Ok(cached);
@@ -121,7 +121,7 @@ impl Hub {
                 return Ok(cached);
             }
             match read(Reach::Memory).await {
-                Err(NoReplay::NotInMemory) => {}
+                Err(ReplayError::NotInMemory) => {}
                 result => return result,
             }
         }
@@ -135,12 +135,12 @@ impl Hub {
             if let Some(cached) = cached() {
                 return Ok(cached);
             }
-            self.edge.replay(address).map_err(NoReplay::Later)?;
+            self.edge.replay(address).map_err(ReplayError::Retryable)?;
             read(Reach::Log).await
         };
         let timeout = Duration::from_millis(REPLAY_TIMEOUT_MS);
         let read = tokio::time::timeout(timeout, reading).await;
-        read.unwrap_or(Err(NoReplay::NeedsSnapshot))
+        read.unwrap_or(Err(ReplayError::NeedsSnapshot))
     }
 
     /// The retryable error for a client that is ahead of this gateway. A snapshot would move its state backwards.
@@ -152,7 +152,7 @@ impl Hub {
     }
 
     /// Verifies a cursor that is ahead of this gateway: waits for the nearest replica to reach it, or else queries the leader.
-    async fn verify_cursor_ahead(&self, last_seen: ClientCursor) -> Result<Cursor, NoReplay> {
+    async fn verify_cursor_ahead(&self, last_seen: ClientCursor) -> Result<Cursor, ReplayError> {
         let from = last_seen.upto;
         let query = |read| {
             let deadline = Instant::now() + Duration::from_millis(CATCH_UP_TIMEOUT_MS);
@@ -163,9 +163,9 @@ impl Hub {
         }
         match query(Read::Linearizable).await {
             Ok(position) if position >= from => Ok(from),
-            Ok(_) if !last_seen.has_current_epoch => Err(NoReplay::NeedsSnapshot),
+            Ok(_) if !last_seen.has_current_epoch => Err(ReplayError::NeedsSnapshot),
             // The leader may apply an entry later than the replica from which the client received it.
-            Ok(_) | Err(_) => Err(NoReplay::Later(self.behind_client_error())),
+            Ok(_) | Err(_) => Err(ReplayError::Retryable(self.behind_client_error())),
         }
     }
 }
@@ -177,12 +177,12 @@ pub async fn replay(
     (from, registered): (Cursor, Cursor),
     reach: Reach,
     mut visit: impl FnMut(Cursor, &dyn Batch, &dyn AnyChange) -> bool,
-) -> Result<Cursor, NoReplay> {
+) -> Result<Cursor, ReplayError> {
     if from >= registered {
         return Ok(from);
     }
     if registered.index - from.index > REPLAY_ENTRIES_MAX {
-        return Err(NoReplay::NeedsSnapshot);
+        return Err(ReplayError::NeedsSnapshot);
     }
     // The cursor's own entry is read again: it had changes, so the feed has something to return.
     let start = match (from.seq, from.index.checked_sub(1)) {
@@ -197,10 +197,10 @@ pub async fn replay(
             let slice = match feed.next_erased(kind.space()).await {
                 Ok(slice) => slice,
                 Err(FeedError::CursorTooOld) if reach == Reach::Memory => {
-                    return Err(NoReplay::NotInMemory);
+                    return Err(ReplayError::NotInMemory);
                 }
                 Err(FeedError::CursorTooOld | FeedError::CursorAhead | FeedError::Stopped) => {
-                    return Err(NoReplay::NeedsSnapshot);
+                    return Err(ReplayError::NeedsSnapshot);
                 }
             };
             covered = slice.upto_index;
@@ -213,7 +213,7 @@ pub async fn replay(
                     };
                     let is_in_range = cursor > from && cursor <= registered;
                     if is_in_range && !visit(cursor, &**batch, change) {
-                        return Err(NoReplay::NeedsSnapshot);
+                        return Err(ReplayError::NeedsSnapshot);
                     }
                 }
             }
@@ -222,5 +222,5 @@ pub async fn replay(
     };
     tokio::time::timeout(Duration::from_millis(REPLAY_TIMEOUT_MS), read)
         .await
-        .unwrap_or(Err(NoReplay::NeedsSnapshot))
+        .unwrap_or(Err(ReplayError::NeedsSnapshot))
 }

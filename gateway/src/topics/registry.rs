@@ -308,7 +308,7 @@ impl Registry {
                     index: batch.index(),
                     seq: seqs.get(offset as usize).copied().unwrap_or(offset),
                 };
-                if let Some(change) = change.of_units() {
+                if let Some(change) = change.as_unit_change() {
                     self.note_unit_change(change, cursor);
                 }
                 self.dispatch_change(change, cursor, batch.at().as_millis());
@@ -397,7 +397,7 @@ impl Registry {
             self.dispatches.extend(state.apply(topic, change, cursor));
             let subscribers = state.subscribers();
             for pace in Pace::all().filter(|pace| subscribers.has(*pace)) {
-                self.pending[pace.place()].insert(topic);
+                self.pending[pace.index()].insert(topic);
             }
             return;
         }
@@ -437,7 +437,7 @@ impl Registry {
                 continue;
             }
             if merges && pace != Pace::Immediate {
-                self.pending[pace.place()].insert(topic);
+                self.pending[pace.index()].insert(topic);
                 continue;
             }
             self.dispatches.push(Dispatch {

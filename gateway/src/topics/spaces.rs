@@ -144,7 +144,7 @@ impl SpaceListeners {
             return;
         }
         for (offset, change) in (0_u32..).zip(kind.changes(&**batch)) {
-            match change.of_units() {
+            match change.as_unit_change() {
                 Some(units::Change::Space(change)) => {
                     if let Some(indexes) = spaces.get(&change.space) {
                         let seq = seqs.get(offset as usize).copied().unwrap_or(offset);

@@ -51,7 +51,7 @@ impl Stream {
     /// reconnect and resume their other subscriptions.
     pub(super) fn record_change(&mut self, change: &dyn AnyChange, cursor: Cursor) {
         self.changed = cursor.max(self.changed);
-        if let Some(domain_change) = change.of_domain()
+        if let Some(domain_change) = change.as_domain_event()
             && let Some(staff) = domain_change.staff()
         {
             let admitted_by_role = &self.admitted_by_role;

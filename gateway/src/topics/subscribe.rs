@@ -16,7 +16,7 @@ use processing_unit::{Currency, UserId, units};
 use super::codec::EventContext;
 use super::hub::Hub;
 use super::outlet::Outlet;
-use super::past::{ClientCursor, Missed, NoReplay, ResumeRequest, SubscriptionStart, replay};
+use super::past::{ClientCursor, Missed, ReplayError, ResumeRequest, SubscriptionStart, replay};
 use super::ring::replay_messages;
 use super::subscribers::SubscriberKey;
 use super::units::run_watch;
@@ -143,10 +143,10 @@ impl Hub {
         missed: impl FnOnce(ClientCursor) -> F,
     ) -> Result<Resumed, Failure>
     where
-        F: Future<Output = Result<Missed, NoReplay>>,
+        F: Future<Output = Result<Missed, ReplayError>>,
     {
         match past {
-            SubscriptionStart::NotRequested => return Ok(Resumed::NeedsSnapshot(Vec::new())),
+            SubscriptionStart::NoCursor => return Ok(Resumed::NeedsSnapshot(Vec::new())),
             SubscriptionStart::Since(last_seen) => match missed(last_seen).await {
                 Ok((mut events, live_after)) => {
                     let mut messages = vec![message::resumed(head, "replayed")];
@@ -156,8 +156,8 @@ impl Hub {
                         live_after,
                     }));
                 }
-                Err(NoReplay::Later(failure)) => return Err(failure),
-                Err(NoReplay::NeedsSnapshot | NoReplay::NotInMemory) => {}
+                Err(ReplayError::Retryable(failure)) => return Err(failure),
+                Err(ReplayError::NeedsSnapshot | ReplayError::NotInMemory) => {}
             },
             SubscriptionStart::OtherEpoch => {}
         }
@@ -175,7 +175,7 @@ impl Hub {
         last_seen: ClientCursor,
         registered: Cursor,
         subscriber: &Subscriber,
-    ) -> Result<Missed, NoReplay> {
+    ) -> Result<Missed, ReplayError> {
         let from = last_seen.upto;
         let reader = (subscriber.user(), subscriber.pace);
         let cached = || {

@@ -36,7 +36,7 @@ impl Subscribers {
     pub fn insert(&mut self, key: SubscriberKey, pace: Pace, outlet: Arc<Outlet>) -> bool {
         self.remove_from_groups(key);
         self.idle_since = None;
-        let group = &mut self.groups[pace.place()];
+        let group = &mut self.groups[pace.index()];
         group.audience = None;
         group.outlets.insert(key, outlet);
         group.outlets.len() == 1
@@ -69,14 +69,14 @@ impl Subscribers {
 
     /// Whether any subscriber has this pace.
     pub fn has(&self, pace: Pace) -> bool {
-        !self.groups[pace.place()].outlets.is_empty()
+        !self.groups[pace.index()].outlets.is_empty()
     }
 
     /// One user's connections at any of these paces.
     pub fn of(&self, user: UserId, paces: impl Iterator<Item = Pace>) -> Audience {
         paces
             .flat_map(|pace| {
-                self.groups[pace.place()]
+                self.groups[pace.index()]
                     .outlets
                     .range(connections_of(user))
             })
@@ -86,7 +86,7 @@ impl Subscribers {
 
     /// All subscribers of a pace, except one user's connections.
     pub(super) fn except(&self, user: UserId, pace: Pace) -> Audience {
-        let others = self.groups[pace.place()].outlets.iter();
+        let others = self.groups[pace.index()].outlets.iter();
         let others = others.filter(|(key, _)| key.0 != user);
         others.map(|(_, outlet)| Arc::clone(outlet)).collect()
     }
@@ -103,7 +103,7 @@ impl Subscribers {
 
     /// All subscribers of a pace.
     pub fn at(&mut self, pace: Pace) -> Audience {
-        let Group { outlets, audience } = &mut self.groups[pace.place()];
+        let Group { outlets, audience } = &mut self.groups[pace.index()];
         let audience = audience.get_or_insert_with(|| outlets.values().cloned().collect());
         Arc::clone(audience)
     }

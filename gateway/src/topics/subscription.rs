@@ -104,7 +104,9 @@ impl Subscriptions {
     pub(crate) fn begin(&mut self, topic: Topic) -> bool {
         let entry = Entry {
             topic,
-            stage: Stage::Opening { buffered: Vec::new() },
+            stage: Stage::Opening {
+                buffered: Vec::new(),
+            },
             request_id: None,
         };
         match self.position(topic) {
@@ -225,7 +227,9 @@ impl Subscriptions {
         };
         match &mut self.entries[index].stage {
             Stage::Detached => DeliveryAction::Nothing,
-            Stage::Opening { buffered } if buffered.len() >= buffered_max => DeliveryAction::TooSlow,
+            Stage::Opening { buffered } if buffered.len() >= buffered_max => {
+                DeliveryAction::TooSlow
+            }
             Stage::Opening { buffered } => {
                 buffered.push(Arc::clone(delivery));
                 DeliveryAction::Nothing

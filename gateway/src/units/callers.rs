@@ -9,8 +9,8 @@ use processing_unit::units::{self, Limits, Roles};
 use uuid::Uuid;
 
 use super::catalog::CachedUnit;
+use crate::auth::{Caller, Role};
 use crate::failure::Failure;
-use crate::people::{Caller, Role};
 use crate::quotas::{self, FREE_BYTES, Meter, UnitQuota, Usage};
 use crate::shared::Shared;
 

@@ -18,10 +18,10 @@ use super::catalog::{CachedUnit, query_latest};
 use super::find;
 use super::input::{fingerprint, unknown_fields};
 use super::outcomes::{busy, denied, output_of};
+use crate::auth::Caller;
 use crate::calls::{Call, CallContext, CallResponse, Operation, Permission, RawRequest, Requester};
 use crate::convert::now;
 use crate::failure::Failure;
-use crate::people::Caller;
 use crate::protocol::misplaced::{EffectiveRequest, KnownFields, Place};
 use crate::protocol::{shape, type_errors};
 use crate::quotas::{self, Quota};
@@ -34,7 +34,7 @@ pub fn calls() -> Vec<Call> {
     let bytes_max = PAYLOAD_BYTES_MAX + (1 << 10);
     vec![
         Call::with_reader(COMMAND, (Method::POST, "/v1/unit-commands"), Permission::Watcher, run_command, read)
-            .quota(Quota::OfUnit)
+            .quota(Quota::PerUnit)
             .described_as("Run a command of a deployed unit. The unit decides who may, and the form of input and output.")
             .body_limit(bytes_max),
         Call::with_reader(QUERY, (Method::GET, "/v1/unit-queries"), Permission::Watcher, run_query, read)
@@ -313,7 +313,7 @@ async fn command(
     // Anonymous callers share one user ID, so that their keys survive a reconnection.
     let user = UserId(call.caller.unwrap_or_default());
     let operation = prepare(context, admitted, &call, (user, partition))?;
-    let is_metered = quotas::apply_to(shared, &context.by.caller);
+    let is_metered = quotas::is_subject_to_quotas(shared, &context.by.caller);
     let charged = match is_metered {
         true => charge(shared, context.by.caller, unit, call.input.len()).await,
         false => Ok(()),

@@ -95,7 +95,7 @@ impl CachedUnit {
         let space = manifest
             .space
             .as_ref()
-            .map(|_| Space::of_manifest(&active.manifest));
+            .map(|_| Space::from_manifest(&active.manifest));
         let space = space
             .transpose()
             .map_err(|_| Failure::unexpected("a stored definition is invalid"))?;

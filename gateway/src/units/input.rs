@@ -21,7 +21,11 @@ pub(super) fn unknown_fields(schema: &Value, input: &str) -> Vec<String> {
         });
     }
     let open_schema_keywords = ["additionalProperties", "oneOf", "anyOf", "allOf", "$ref"];
-    if !unknown.is_empty() && open_schema_keywords.iter().any(|word| schema.get(word).is_some()) {
+    if !unknown.is_empty()
+        && open_schema_keywords
+            .iter()
+            .any(|word| schema.get(word).is_some())
+    {
         unknown.clear();
     }
     unknown.sort_unstable();

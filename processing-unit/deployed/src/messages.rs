@@ -500,7 +500,12 @@ pub struct Row {
 }
 
 impl Row {
-    pub(crate) fn from_space_entry(space: &str, id: Uuid, entry: &spaces::Entry, is_deleted: bool) -> Self {
+    pub(crate) fn from_space_entry(
+        space: &str,
+        id: Uuid,
+        entry: &spaces::Entry,
+        is_deleted: bool,
+    ) -> Self {
         Self {
             of: entry.address(space, id),
             key: String::new(),

@@ -133,7 +133,7 @@ impl<'de> Deserialize<'de> for Release {
             };
             (interface, BTreeMap::new())
         };
-        let space = (stored.program.size() == 0).then(|| Space::of_manifest(&stored.manifest));
+        let space = (stored.program.size() == 0).then(|| Space::from_manifest(&stored.manifest));
         Ok(Self {
             space: space.transpose().map_err(de::Error::custom)?.map(Arc::new),
             program: stored.program,

@@ -38,7 +38,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
         self.0.now()
     }
 
-    fn has_containment(&self) -> bool {
+    fn has_fault_isolation(&self) -> bool {
         self.0.feature_level() >= LEVEL_FAULT_ISOLATION
     }
 
@@ -47,7 +47,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
     }
 
     fn is_memory_full(&self) -> bool {
-        self.has_containment() && self.0.is_memory_full()
+        self.has_fault_isolation() && self.0.is_memory_full()
     }
 
     fn draw(&mut self) -> u128 {

@@ -10,9 +10,9 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use gateway::Failure;
+use gateway::auth::Caller;
+use gateway::auth::authorisation::Action;
 use gateway::calls::{Permission, RawRequest};
-use gateway::people::Caller;
-use gateway::people::authorisation::Action;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use uuid::Uuid;

@@ -9,8 +9,8 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use gateway::people::tokens::issuers::RestrictedKey;
-use gateway::people::{Caller, Role};
+use gateway::auth::tokens::issuers::RestrictedKey;
+use gateway::auth::{Caller, Role};
 use gateway::{ErrorCode, Failure, IdentityKey, IdentityPublicKey, TokenSpec};
 use ring::hmac;
 use serde::Serialize;

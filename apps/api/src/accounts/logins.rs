@@ -4,9 +4,9 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use app_rules::UserId;
-use gateway::people::identity::now_s;
-use gateway::people::tokens::issuers::TokenIssuers;
-use gateway::people::{Role, random};
+use gateway::auth::identity::now_s;
+use gateway::auth::tokens::issuers::TokenIssuers;
+use gateway::auth::{Role, random};
 use gateway::{ErrorCode, Failure, Mode};
 use grid_config::IdentitySettings;
 use uuid::Uuid;

@@ -6,7 +6,7 @@ use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::UserId;
 use app_rules::domains::{Answer, DomainQuery, UserOverview};
 use app_rules::payments::wallet::Transfer;
-use gateway::people::{Caller, Role};
+use gateway::auth::{Caller, Role};
 use gateway::{Failure, Shared};
 use uuid::Uuid;
 

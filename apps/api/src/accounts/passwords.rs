@@ -5,7 +5,7 @@ use app_rules::UserId;
 use app_rules::accounts::handle::HandleOp;
 use app_rules::accounts::person::Rejection;
 use credentials::password;
-use gateway::people::random;
+use gateway::auth::random;
 use gateway::{Failure, Shared, effects};
 use uuid::Uuid;
 

@@ -5,9 +5,9 @@ use app_rules::accounts::mailbox::CountCode;
 use app_rules::accounts::person::{self, Person, SetPerson};
 use app_rules::domains::{Answer, Command, DomainQuery};
 use app_rules::{LEVEL_SALE_ARCHIVING, LEVEL_TICKET_DELIVERY, UserId};
+use gateway::auth::Caller;
 use gateway::calls::Requester;
 use gateway::grid::CommandKey;
-use gateway::people::Caller;
 use gateway::{Failure, Shared, effects};
 use uuid::Uuid;
 
@@ -53,7 +53,7 @@ pub(crate) async fn count_for_recipient(
 ) -> Result<(), Failure> {
     shared.edge.code(caller)?;
     let mailbox = mailbox_of(shared, address).await?;
-    let key = (key.of_part(b"count_code"), "count_code");
+    let key = (key.subkey(b"count_code"), "count_code");
     let counting = Command::Mailbox(CountCode { mailbox });
     let counted = calls::execute(shared.app_grid(), key, caller.actor(), counting);
     effects::scope(counted).await?;

@@ -9,8 +9,8 @@ use axum::Router;
 use axum::extract::State;
 use axum::routing::{get, post};
 use gateway::Shared;
+use gateway::auth::login::Login;
 use gateway::connection::http::{HttpResult, created, ok};
-use gateway::people::login::Login;
 use serde::Serialize;
 use serde_json::json;
 

@@ -8,9 +8,9 @@ use app_rules::accounts::person::{
     Account, AccountChange, AccountCommand, FactorAttempt, RECOVERY_CODES, Rejection, Totp,
 };
 use credentials::{recovery, totp};
+use gateway::auth::{Role, random_secret, second_factor};
 use gateway::calls::CallContext;
 use gateway::convert::now;
-use gateway::people::{Role, random_secret, second_factor};
 use gateway::{ErrorCode, Failure, Shared};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

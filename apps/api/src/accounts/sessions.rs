@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::accounts::person::{Account, AccountCommand, Rejection, StaffRole};
 use app_rules::{LEVEL_ACCOUNTS, Moment, UserId};
+use gateway::auth::{Caller, Role, TOKEN_LIFE_S};
 use gateway::calls::CallContext;
 use gateway::convert::now;
 use gateway::grid::CommandKey;
-use gateway::people::{Caller, Role, TOKEN_LIFE_S};
 use gateway::{Detail, ErrorCode, Failure, Shared};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -348,7 +348,7 @@ pub(super) fn change_key(
     let session_id = context.by.caller.session;
     let session = session_id.and_then(|id| account.session(id, now()));
     let secret = session.map(|session| session.secret).unwrap_or_default();
-    Ok(store::request_key(context)?.of_part(secret.as_bytes()))
+    Ok(store::request_key(context)?.subkey(secret.as_bytes()))
 }
 
 /// Applies a command to the caller's account, and revokes the tokens of the sessions that it ended.

@@ -5,9 +5,9 @@ use app_rules::accounts::handle::{self, HASH_KEY_ID, HandleOp};
 use app_rules::accounts::person::{self, Account, AccountCommand, Identifier};
 use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
 use app_rules::{LEVEL_ACCESS_CONTROL, LEVEL_ACCOUNTS, UserId};
+use gateway::auth::random;
 use gateway::calls::CallContext;
 use gateway::grid::CommandKey;
-use gateway::people::random;
 use gateway::{Failure, Shared, effects};
 use uuid::Uuid;
 
@@ -108,7 +108,7 @@ pub(super) async fn act_once(
 ) -> Result<Option<UserId>, Failure> {
     check_feature_level(grid)?;
     let command = Command::Handle(handle::Command { handle, act });
-    let key = (key.of_part(handle.as_bytes()), "handle");
+    let key = (key.subkey(handle.as_bytes()), "handle");
     match calls::execute(grid, key, calls::on_own_behalf(UserId(handle)), command).await? {
         Done::Handle(owned) => Ok(owned.owner),
         _ => Err(Failure::unexpected(
@@ -187,7 +187,7 @@ pub(super) fn request_key(context: CallContext<'_>) -> Result<CommandKey, Failur
     let keys = context.shared.logins().keys();
     let digest = keys.name(Purpose::Request, request.as_bytes());
     let key = context.grid().command_key(user, context.by.key)?;
-    Ok(key.of_part(digest.as_bytes()))
+    Ok(key.subkey(digest.as_bytes()))
 }
 
 /// Finds an account by user ID, email address, phone number or login name.

@@ -83,7 +83,7 @@ async fn adopt_address(context: CallContext<'_>, mail: String) -> Result<(), Fai
         ..SetPerson::default()
     };
     let set = profile::complete(shared, by, set).await?;
-    let key = (by.key(shared.app_grid())?.of_part(b"address"), "set_person");
+    let key = (by.key(shared.app_grid())?.subkey(b"address"), "set_person");
     calls::execute(shared.app_grid(), key, by.caller.actor(), set.into()).await?;
     Ok(())
 }

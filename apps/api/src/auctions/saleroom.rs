@@ -27,10 +27,10 @@ use app_rules::auctions::saleroom::{
 use app_rules::domains::{self, Command, DomainQuery};
 use futures_util::TryFutureExt;
 use gateway::Failure;
+use gateway::auth::random_secret;
 use gateway::calls::Permission::{Bidder, Known, Seller, Staff, Watcher};
 use gateway::calls::{Call, CallContext, Cost};
 use gateway::grid::scatter::{Partial, first};
-use gateway::people::random_secret;
 use gateway::quotas::{Meter, Quota};
 use grid_core::PartitionId;
 use schemars::JsonSchema;

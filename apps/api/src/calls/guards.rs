@@ -4,8 +4,8 @@ use app_api_core::calls::query_entity;
 use app_rules::EventId;
 use app_rules::auctions::saleroom::PaddlesQuery;
 use app_rules::ticketing::show::Right;
+use gateway::auth::Role;
 use gateway::calls::{BodyGuard, CallContext};
-use gateway::people::Role;
 use gateway::{ErrorCode, Failure, Pending};
 use uuid::Uuid;
 

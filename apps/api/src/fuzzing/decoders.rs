@@ -20,7 +20,7 @@ use gateway::admin::members::{MemberBody, ReplicasBody};
 use gateway::admin::operate::Target;
 use gateway::admin::operators::NewOperator;
 use gateway::admin::units::{changes, limits, repairs, spaces};
-use gateway::people::Grant;
+use gateway::auth::Grant;
 use gateway::protocol::shape::checked_text;
 use gateway::protocol::unknown_fields::{self, Purpose};
 use gateway::spaces::batch::Bulk;

@@ -5,10 +5,10 @@ use app_api_core::{CoreExt, calls};
 use app_rules::LEVEL_ACCESS_CONTROL;
 use app_rules::desk::{self, DESK_ID, REQUESTS_MAX, TEXT_BYTES_MAX};
 use app_rules::domains::Answer;
+use gateway::auth::Caller;
 use gateway::calls::{CallResult, RawRequest, Work};
-use gateway::people::Caller;
 use gateway::protocol::code::QUOTA_EXCEEDED;
-use gateway::quotas::{Class, Meter, Quota, Usage, charge_as, exceeded, unknown};
+use gateway::quotas::{Class, Meter, Quota, Usage, charge_as, exceeded, status_unavailable};
 use gateway::{Failure, Shared};
 use uuid::Uuid;
 
@@ -84,7 +84,9 @@ async fn at_desk<'a>(
     };
     let may_be_customer = status.is_partial && class < Class::Customer;
     match result.await {
-        Err(failure) if may_be_customer && failure.name() == QUOTA_EXCEEDED => Err(unknown()),
+        Err(failure) if may_be_customer && failure.name() == QUOTA_EXCEEDED => {
+            Err(status_unavailable())
+        }
         result => result,
     }
 }

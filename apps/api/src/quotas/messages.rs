@@ -2,7 +2,7 @@
 //! or nothing.
 
 use credentials::address::canonical_mail;
-use gateway::people::Caller;
+use gateway::auth::Caller;
 use gateway::quotas::{Charge, Meter, Usage, charge};
 use gateway::{Failure, Shared};
 

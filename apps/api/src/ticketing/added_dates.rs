@@ -220,7 +220,7 @@ pub(super) async fn add_date(
     let settings = codes.into_iter().chain([("share", Box::new(share).into())]);
     let settings = settings.chain(policies(event_id, rules));
     for (part, command) in settings.chain([("series", Box::new(series).into())]) {
-        let step = execute(grid, (key.of_part(part.as_bytes()), part), manager, command);
+        let step = execute(grid, (key.subkey(part.as_bytes()), part), manager, command);
         step.await.map_err(Failure::after_applied_step)?;
     }
     match query_entity(context, event_id.0, ShowQuery { event_id }.into()).await? {

@@ -82,7 +82,7 @@ async fn create_event(
     let event_id = EventId(event_id);
     if zone.is_some() {
         // A retry of the event's creation does this again.
-        let key = (key.of_part(b"time_zone"), "set_time_zone");
+        let key = (key.subkey(b"time_zone"), "set_time_zone");
         let set = SetTimeZone {
             event_id,
             time_zone: zone,
@@ -139,7 +139,7 @@ pub(crate) async fn create(
         ));
     };
     if let Some(edit) = edit {
-        let key = (key.of_part(b"first_edit"), "edit_event");
+        let key = (key.subkey(b"first_edit"), "edit_event");
         let editing = calls::execute(grid, key, by, Box::new(edit).into());
         editing.await.map_err(Failure::after_applied_step)?;
     }

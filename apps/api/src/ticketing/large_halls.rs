@@ -3,8 +3,8 @@
 use app_api_core::AppGrid;
 use app_rules::{Command, EventId, LEVEL_ACCESS_CONTROL, Prepare, Query};
 use gateway::Failure;
+use gateway::auth::Caller;
 use gateway::calls::Operation;
-use gateway::people::Caller;
 use grid::Read;
 
 /// A hall with fewer seats is not worth a second log entry.

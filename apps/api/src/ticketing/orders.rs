@@ -20,9 +20,9 @@ use app_rules::ticketing::order::{
 use app_rules::ticketing::show::{self, HoldPricesQuery, Right};
 use app_rules::{LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, TicketId};
 use gateway::Failure;
+use gateway::auth::Role;
 use gateway::calls::Permission::{Known, Owner, Watcher};
 use gateway::calls::{Call, CallContext};
-use gateway::people::Role;
 use gateway::quotas::{Meter, Quota};
 use grid::Read;
 use tickets::{ScanError, TicketSigner, verify_scanned};

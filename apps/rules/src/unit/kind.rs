@@ -36,14 +36,14 @@ impl UnitKind for WithApps {
 }
 
 impl AnyChange for Change {
-    fn of_domain(&self) -> Option<&dyn ChangeEvent> {
+    fn as_domain_event(&self) -> Option<&dyn ChangeEvent> {
         match self {
             Self::Domain(Named(change)) => Some(&***change),
             _ => None,
         }
     }
 
-    fn of_units(&self) -> Option<&units::Change> {
+    fn as_unit_change(&self) -> Option<&units::Change> {
         match self {
             Self::Domain(Named(change)) if let DomainChange::Units(change) = &**change => {
                 Some(change)

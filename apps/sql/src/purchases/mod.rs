@@ -57,7 +57,7 @@ pub fn uploader(folder: PathBuf, take: Box<dyn Fn() -> Vec<Purchase> + Send + Sy
 }
 
 /// Writes a standalone gateway's records. Returns any other deposit.
-pub(crate) async fn store_deposit(pump: &Arc<PumpContext>, deposit: Deposit) -> Option<Deposit> {
+pub(crate) async fn store_upload(pump: &Arc<PumpContext>, deposit: Deposit) -> Option<Deposit> {
     let Ok(records) = Records::from_deposit(&deposit.payload) else {
         return Some(deposit);
     };

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app_projections::purchases::{Purchase, Records};
-use data_pump::pump::spool_files::{self, on_disk};
+use data_pump::pump::spool_files::{self, blocking_io};
 use grid::jobs::{Job, JobSpec, Jobs};
 use tokio::sync::{Mutex, watch};
 use tokio::task::spawn_blocking;
@@ -113,10 +113,10 @@ async fn upload(
     let describe = |path: &Path, error: io::Error| format!("{}: {error}", path.display());
     let spool = Arc::clone(spool).lock_owned().await;
     let folder = spool.folder.clone();
-    let rotated = on_disk(&folder, move |_| spool_files::rotate(&spool.folder)).await;
+    let rotated = blocking_io(&folder, move |_| spool_files::rotate(&spool.folder)).await;
     // A rename can fail on a full disk, where uploading the closed files frees space.
     let mut outcome = rotated.map_err(|error| describe(&folder, error));
-    let files = on_disk(&folder, spool_files::closed_files).await;
+    let files = blocking_io(&folder, spool_files::closed_files).await;
     let files = files.unwrap_or_else(|error| {
         outcome = Err(describe(&folder, error));
         Vec::new()
@@ -140,7 +140,7 @@ async fn upload_file(
     path: &Path,
     on_failure: OnFailure,
 ) -> io::Result<ControlFlow<()>> {
-    let mut reader = on_disk(path, move |path| BatchReader::open(file, path)).await?;
+    let mut reader = blocking_io(path, move |path| BatchReader::open(file, path)).await?;
     loop {
         let batch;
         (batch, reader) = spawn_blocking(move || (reader.next_batch(), reader)).await?;
@@ -156,7 +156,7 @@ async fn upload_file(
         let lines = reader.damaged_lines;
         tracing::warn!(%file, lines, "skipped damaged lines of the purchase log");
     }
-    on_disk(path, spool_files::remove)
+    blocking_io(path, spool_files::remove)
         .await
         .map(ControlFlow::Continue)
 }

@@ -43,7 +43,7 @@ async fn execute(connection: &mut PgConnection, sql: &str) {
 
 /// Writes the `sale` fixture with one signed root over each half, followed by unsigned bids.
 async fn audited() -> Option<(TestDatabase, PgConnection, WritePosition)> {
-    let database = TestDatabase::start_for_several().await?;
+    let database = TestDatabase::start_multi_connection().await?;
     let mut connection = database.migrated().await;
     let mut place = open(&mut connection, 1).await.expect("first");
     let entries = sale();
@@ -187,7 +187,7 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
 #[tokio::test]
 async fn dead_lettered_changes_have_their_place_and_keep_it_when_they_are_written_later() {
     use data_pump::pump::{DeadLetterFilter, DropTarget, PumpOperator};
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;

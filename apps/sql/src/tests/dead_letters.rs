@@ -85,7 +85,7 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     let Some(expected) = undisturbed().await else {
         return;
     };
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;
@@ -345,7 +345,7 @@ async fn dead_lettering_stops_at_its_limit() {
 
 #[tokio::test]
 async fn dropped_dead_letters_are_recorded() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;
@@ -397,7 +397,7 @@ async fn dropped_dead_letters_are_recorded() {
 
 #[tokio::test]
 async fn a_paused_partition_stays_paused_under_a_new_leader() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;
@@ -450,7 +450,7 @@ async fn a_paused_partition_stays_paused_under_a_new_leader() {
 
 #[tokio::test]
 async fn edited_rows_are_rebuilt_from_the_changes() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;

@@ -145,7 +145,7 @@ async fn months_are_created_ahead_and_take_over_rows_of_the_default_table() {
 
 #[tokio::test]
 async fn expired_months_are_dropped_and_the_remaining_trail_verifies() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;

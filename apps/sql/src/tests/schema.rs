@@ -68,7 +68,10 @@ async fn a_failed_migration_is_not_reported_as_another_builds_schema() {
         .await
         .expect("somebody's own");
     let error = migrate(&Apps, &mut connection).await.expect_err("refused");
-    assert!(matches!(error, SchemaError::Unfinished(_, 12)), "{error}");
+    assert!(
+        matches!(error, SchemaError::MigrationFailed(_, 12)),
+        "{error}"
+    );
     assert!(!error.to_string().contains("this build"), "{error}");
 }
 
@@ -145,7 +148,7 @@ async fn catalogue(
     let mut connection = PgConnection::connect(url).await.unwrap();
     migrate(own, &mut connection).await.unwrap();
     let error = migrate(other, &mut connection).await.unwrap_err();
-    assert!(matches!(error, SchemaError::OtherKind { .. }), "{error}");
+    assert!(matches!(error, SchemaError::AppsMismatch { .. }), "{error}");
     assert!(!error.is_retryable());
     assert_eq!(has_apps(url).await.unwrap(), Some(own.has_apps()));
     let rows = sqlx::query_as(CATALOGUE).fetch_all(&mut connection).await;

@@ -164,7 +164,7 @@ async fn check_bids(verifier: &mut Verifier) {
 
 #[tokio::test]
 async fn of_two_writers_one_wins() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;
@@ -201,7 +201,7 @@ async fn of_two_writers_one_wins() {
 /// This happens when a node outlives its grid, and a new grid's database reuses the address.
 #[tokio::test]
 async fn two_grids_never_share_a_database() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     drop(database.migrated().await);
@@ -302,7 +302,7 @@ async fn a_large_batch_that_is_there_already_is_neither_doubled_nor_dead_lettere
 async fn a_killed_server_loses_and_doubles_nothing() {
     const ENTRIES: u64 = 3_000;
     const KILLS: u64 = 3;
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     drop(database.migrated().await);

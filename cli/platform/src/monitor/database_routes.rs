@@ -56,7 +56,7 @@ fn selection(monitor: &Monitor, name: &str, filters: Filters) -> Result<Selectio
 fn report_error(error: ReportError) -> AdminError {
     match error {
         ReportError::Unknown { .. } => AdminError::NotFound(error.to_string()),
-        ReportError::FilterNotTaken { .. } => AdminError::BadRequest(error.to_string()),
+        ReportError::UnsupportedFilter { .. } => AdminError::BadRequest(error.to_string()),
         ReportError::Output(error) => AdminError::BadRequest(error.to_string()),
         _ => AdminError::Unavailable(format!("the report cannot be read: {error}")),
     }

@@ -186,7 +186,7 @@ async fn read_stored(
     entries: &mut Entries<'_>,
 ) -> Result<Option<HistoryExtent>, HistoryError> {
     let history = match is_of_unit {
-        true => StoredHistory::open_of_unit(url, id).await?,
+        true => StoredHistory::open_unit_entity(url, id).await?,
         false => apps.history(url, id).await?,
     };
     let Some(history) = history else {

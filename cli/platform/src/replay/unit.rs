@@ -125,7 +125,7 @@ impl<W: Write> UnitHistory<W> {
     }
 
     fn line(&self, entry: &Entry, seq: u32, change: &dyn AnyChange) -> Option<String> {
-        let text = match (change.of_units()?, self.format) {
+        let text = match (change.as_unit_change()?, self.format) {
             (units::Change::Event(event), UnitFormat::Messages) => {
                 let was_sent = event.audience != Audience::Private;
                 return was_sent.then(|| self.message(entry, seq, event));

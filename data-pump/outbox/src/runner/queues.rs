@@ -71,7 +71,11 @@ impl Queue {
 
     /// When the next job is due; `None` if there is none, or the queue is at its limit.
     fn next(&self) -> Option<Instant> {
-        let due = self.schedule.lock().next().filter(|_| self.free_slots() > 0)?;
+        let due = self
+            .schedule
+            .lock()
+            .next()
+            .filter(|_| self.free_slots() > 0)?;
         Some(self.probe_at.map_or(due, |at| at.max(due)))
     }
 }

@@ -125,9 +125,7 @@ impl DueIndex {
     }
 
     fn remove(&mut self, key: &DueKey) -> bool {
-        self.0
-            .get_mut(&key.0)
-            .is_some_and(|keys| keys.remove(key))
+        self.0.get_mut(&key.0).is_some_and(|keys| keys.remove(key))
     }
 
     /// The earliest key of each priority, highest priority first.

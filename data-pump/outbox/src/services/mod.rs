@@ -4,8 +4,8 @@
 //! - A job without [`ServiceRequest::may_send`] sends nothing, and only such a job ends as not sent.
 //! - Secret headers go only to the origin of their section, whatever URL a deployment assigns.
 
-mod answers;
 mod headers;
+mod responses;
 #[cfg(test)]
 mod tests;
 
@@ -26,7 +26,7 @@ use tokio_rustls::TlsConnector;
 use crate::job::{JobAttempt, Step};
 use crate::webhooks::connection::{Stream, connect, exchange};
 use crate::webhooks::receivers::{AddressGuard, Receiver};
-use answers::Retry;
+use responses::Retry;
 
 /// An attempt may take the request's timeout, doubled for each failure, within these bounds.
 const ATTEMPT_MS_MIN: u64 = 1_000;
@@ -206,7 +206,7 @@ impl ServiceCaller {
             .map_err(|error| error.to_string())?;
         sent.headers_mut().extend(secrets.clone());
         let stream = self.open(unit, receiver).await?;
-        let (head, body) = exchange(stream, sent, RESPONSE_BYTES_MAX, answers::read).await??;
-        answers::classify(route, &head, &body, &secrets)
+        let (head, body) = exchange(stream, sent, RESPONSE_BYTES_MAX, responses::read).await??;
+        responses::classify(route, &head, &body, &secrets)
     }
 }

@@ -95,7 +95,9 @@ impl From<String> for DeliveryFailure {
 impl DeliveryFailure {
     /// Decides whether and when to retry, from the webhook's age in ms and its earlier failures.
     fn next(self, age_ms: u64, failures: u32) -> DeliveryOutcome {
-        let is_final = self.status.is_some_and(|status| FINAL_STATUSES.contains(&status));
+        let is_final = self
+            .status
+            .is_some_and(|status| FINAL_STATUSES.contains(&status));
         if is_final || (age_ms > RETRY_PERIOD_MS && failures >= TRIES_MIN) {
             return DeliveryOutcome::Finished(WebhookOutcome::Refused {
                 status: self.status.map(|status| status.as_u16()),

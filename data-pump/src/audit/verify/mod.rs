@@ -5,7 +5,7 @@
 //! streams the rows.
 
 mod finding;
-mod missing_names;
+mod missing_changes;
 mod partition;
 mod roots;
 mod rows;
@@ -273,7 +273,7 @@ pub enum Progress {
     /// The total number of changes to verify.
     Total(u64),
     /// The number of changes read since the previous update.
-    Facts(u64),
+    Changes(u64),
     /// All changes are verified. The log archive follows, with this many bytes.
     ArchiveTotal(u64),
     /// The bytes of the log archive read since the previous update.

@@ -7,7 +7,7 @@ use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
 use super::finding::{Fault, Findings};
-use super::missing_names::name_missing;
+use super::missing_changes::name_missing;
 use super::roots::Roots;
 use super::rows::{Comparison, IndexAndSeq};
 use super::{Gap, PartitionReport, Progress, RootRef, Verification};
@@ -51,7 +51,7 @@ pub(super) async fn verify_partition(
         for block in page {
             let rows = block.block.rows();
             verifier.block(&mut transaction, block).await?;
-            (verification.progress)(Progress::Facts(rows.unsigned_abs()));
+            (verification.progress)(Progress::Changes(rows.unsigned_abs()));
         }
         verifier.compare_rows(&mut transaction).await?;
     }
@@ -232,7 +232,8 @@ impl<'a> PartitionVerifier<'a> {
             });
         }
         let positions = positions.filter(|_| is_later).unwrap_or_default();
-        self.expected.extend(positions.into_iter().zip(block.hashes()));
+        self.expected
+            .extend(positions.into_iter().zip(block.hashes()));
         self.last_index = block.last_index.max(self.last_index);
         let is_next = block.first_leaf == self.head.leaves;
         let link = block.link(&self.head.chain);

@@ -138,7 +138,9 @@ impl Comparison {
         .fetch(connection);
         let mut expected = expected.iter().peekable();
         while let Some(row) = rows.try_next().await? {
-            while let Some((position, leaf)) = expected.next_if(|(position, _)| *position < row.position()) {
+            while let Some((position, leaf)) =
+                expected.next_if(|(position, _)| *position < row.position())
+            {
                 self.check_absent(*position, *leaf, &dead_lettered);
             }
             match expected.next_if(|(position, _)| *position == row.position()) {
@@ -147,7 +149,14 @@ impl Comparison {
                 }
                 Some(&(position, leaf)) => {
                     let found = Some(row);
-                    self.keep_hole(Hole { position, leaf, found }, findings);
+                    self.keep_hole(
+                        Hole {
+                            position,
+                            leaf,
+                            found,
+                        },
+                        findings,
+                    );
                 }
                 None => self.keep_stray(row, findings),
             }
@@ -221,7 +230,10 @@ impl Comparison {
                 is_explained[number] = true;
             }
             let from = moved.map(|number| &strays[number]).or_else(|| {
-                let others = self.holes.iter().filter(|other| other.position != hole.position);
+                let others = self
+                    .holes
+                    .iter()
+                    .filter(|other| other.position != hole.position);
                 let mut rows = others.filter_map(|other| other.found.as_ref());
                 rows.find(|row| self.fills(row, hole))
             });

@@ -64,7 +64,8 @@ impl WritePosition {
         total: u64,
     ) -> Result<(), WriteError> {
         let statements = (MARK_PROGRESS, AGE_UNIT_RECORDS);
-        self.update_unit_records(connection, statements, (0, total)).await
+        self.update_unit_records(connection, statements, (0, total))
+            .await
     }
 
     /// Updates the progress and the records of units, with one statement each, in one transaction.

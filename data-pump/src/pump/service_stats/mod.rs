@@ -11,9 +11,9 @@
 //!
 //! Invariant: a row's counts only grow, even if a write is repeated or arrives late.
 
-pub(crate) mod deposits;
 pub(crate) mod hours;
 pub mod spool_files;
+pub(crate) mod uploads;
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -33,8 +33,8 @@ use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
 use super::jobs::{DATABASE_FINDINGS, DATABASE_REMEDY};
 use super::shared::{PumpContext, end_lease, wall_clock_ms};
-use deposits::{STANDALONE_BIT, upload_hours, spool_hours, write_spooled_hours};
 use hours::{HourlyStats, RequestStats};
+use uploads::{STANDALONE_BIT, spool_hours, upload_hours, write_spooled_hours};
 
 /// How often the totals are read and written, aligned to full minutes.
 const PERIOD_MS: u64 = 60_000;
@@ -110,7 +110,9 @@ impl DatabaseRoute {
                 let written = write_rows(shared, gateway, objectives, &rows).await;
                 written.map_err(|error| error.to_string())?;
             }
-            Self::Nodes(client) => upload_hours(client, gateway.started_ms, objectives, &rows).await?,
+            Self::Nodes(client) => {
+                upload_hours(client, gateway.started_ms, objectives, &rows).await?
+            }
         }
         hours.mark_written();
         Ok(())
@@ -159,7 +161,7 @@ async fn record(
             }
             let files = match route {
                 DatabaseRoute::Pump(_) => {
-                    spool_files::on_disk(folder, spool_files::closed_files).await
+                    spool_files::blocking_io(folder, spool_files::closed_files).await
                 }
                 DatabaseRoute::Nodes(_) => Ok(Vec::new()),
             };
@@ -199,7 +201,7 @@ async fn record(
     .await;
     let rows: Vec<_> = hours.unwritten().collect();
     let objectives = objectives.clone();
-    let saving = spool_files::on_disk(folder, move |folder| {
+    let saving = spool_files::blocking_io(folder, move |folder| {
         spool_hours(folder, gateway, &objectives, &rows)
     });
     if let Err(error) = saving.await {

@@ -45,7 +45,7 @@ pub static HANDOVER: JobSpec = JobSpec::new(
 );
 
 /// Runs file operations on the blocking pool. On the async thread, a hung disk would stop the whole process.
-pub async fn on_disk<T: Send + 'static>(
+pub async fn blocking_io<T: Send + 'static>(
     path: &Path,
     work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
@@ -80,7 +80,10 @@ pub fn remove(path: &Path) -> io::Result<()> {
 
 pub fn closed_files(folder: &Path) -> io::Result<Vec<(Uuid, PathBuf)>> {
     let mut closed = Vec::new();
-    for file in ignore_not_found(fs::read_dir(folder))?.into_iter().flatten() {
+    for file in ignore_not_found(fs::read_dir(folder))?
+        .into_iter()
+        .flatten()
+    {
         let path = file?.path();
         let name = path
             .file_name()
@@ -152,7 +155,7 @@ async fn list(directory: &Path) -> Result<BTreeSet<SpoolFile>, SpoolError> {
     let mut all = BTreeSet::new();
     for name in FOLDERS {
         let folder = directory.join(name);
-        let files = on_disk(&folder, closed_files)
+        let files = blocking_io(&folder, closed_files)
             .await
             .map_err(|error| file_error(&folder, &error))?;
         all.extend(files.into_iter().map(|(id, _)| (name, id)));
@@ -180,7 +183,7 @@ async fn send(
         let Some(content) = content else { continue };
         let payload = [format!("{name}/{id}\n").into_bytes(), content].concat();
         match client.send_spool_file(payload.into()).await {
-            Ok(()) => on_disk(&path, remove)
+            Ok(()) => blocking_io(&path, remove)
                 .await
                 .map_err(|error| file_error(&path, &error))?,
             // The files stay, for a database that the grid may get later.

@@ -18,7 +18,7 @@ async fn session(lease: &mut Lease<'_>) -> i32 {
 
 #[tokio::test]
 async fn an_abandoned_session_is_not_reused() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let connections = Connections::new(&database.database.url, false, 1).expect("an address");
@@ -34,7 +34,7 @@ async fn an_abandoned_session_is_not_reused() {
 
 #[tokio::test]
 async fn queries_that_the_network_drops_block_no_writer() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let network = TestProxy::start(&database, None).await;
@@ -55,7 +55,7 @@ async fn queries_that_the_network_drops_block_no_writer() {
 
 #[tokio::test]
 async fn the_first_connection_after_an_outage_wakes_the_waiting_writers() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let (server, sockets) = database

@@ -57,7 +57,7 @@ impl TestDatabase {
     }
 
     /// Starts the installed PostgreSQL, for tests with concurrent connections. Without one, reports a skip and returns `None`.
-    pub(crate) async fn start_for_several() -> Option<Self> {
+    pub(crate) async fn start_multi_connection() -> Option<Self> {
         let database = Self::start_with(DatabaseChoice::Supervised).await;
         if database.is_none() {
             test_support::skip!("this takes an installed PostgreSQL, and there is none");

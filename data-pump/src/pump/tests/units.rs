@@ -74,7 +74,7 @@ fn only_a_real_nul_is_replaced_and_numbers_keep_their_digits() {
 
 #[tokio::test]
 async fn the_last_change_of_a_key_wins_however_it_reaches_the_database() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let sql = &mut database.migrated().await;

@@ -18,7 +18,7 @@ use processing_unit::units::{
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{description, require_deployed, has_large_units, reject_if_space, statuses};
+use super::{description, has_large_units, reject_if_space, require_deployed, statuses};
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;

@@ -10,7 +10,7 @@ use processing_unit::units::limits::{ENTITY_PAGE_ITEMS_MAX, PAGE_ITEMS_MAX};
 use processing_unit::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
 use uuid::Uuid;
 
-use super::{require_deployed, has_large_units, query_all};
+use super::{has_large_units, query_all, require_deployed};
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::changes::{Started, check_operator, refused, start};
 use super::spaces::definition_of;
-use super::{require_deployed, has_large_units};
+use super::{has_large_units, require_deployed};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::quotas::Meter;

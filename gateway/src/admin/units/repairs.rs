@@ -19,8 +19,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::changes::{check_operator, execute, refused};
-use super::require_deployed;
 use super::inspection::{address, check_level, read_entity};
+use super::require_deployed;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};

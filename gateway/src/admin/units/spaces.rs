@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::changes::{check_breaks, compare, run_blocking, refused, start, parse_break_class};
+use super::changes::{check_breaks, compare, parse_break_class, refused, run_blocking, start};
 use super::{UnitSummary, description, statuses};
 use crate::calls::RawRequest;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
@@ -30,7 +30,7 @@ const COMPLETION_POLL: Duration = Duration::from_millis(20);
 const MANAGERS_ONLY: &str = "only a manager can change spaces";
 
 pub(super) fn definition_of(found: &Description) -> Option<Definition> {
-    Definition::of_manifest(&found.active.as_ref()?.manifest)
+    Definition::from_manifest(&found.active.as_ref()?.manifest)
 }
 
 fn space_not_found(name: &str) -> Failure {

@@ -7,7 +7,7 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 
-use crate::people::Identity;
+use crate::auth::Identity;
 
 const METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
 /// The response headers that a page may read, besides those that browsers always show.

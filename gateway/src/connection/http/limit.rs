@@ -14,10 +14,10 @@ use super::cors::Cors;
 use super::discard;
 use super::observe::observe;
 use super::problem::Problem;
+use crate::auth::PeerAddress;
 use crate::calls::Call;
 use crate::edge::Peer;
 use crate::failure::Failure;
-use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
 use crate::shared::{Shared, SharedState};
 

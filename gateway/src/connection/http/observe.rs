@@ -13,13 +13,13 @@ use tracing::Instrument;
 use super::identify::identify;
 use super::ignored_fields::IgnoredFields;
 use super::problem::Problem;
+use crate::auth::PeerAddress;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::Call;
 use crate::connection::admission::WorkPermit;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::observe::tracer::RequestSpan;
-use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 

@@ -18,8 +18,8 @@ use serde::Serialize;
 
 use super::answer::{json, ok};
 use super::problem::HttpResult;
+use crate::auth::Bearer;
 use crate::failure::Failure;
-use crate::people::Bearer;
 use crate::protocol::code::ErrorCode;
 use crate::shared::{Shared, SharedState};
 

@@ -17,8 +17,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::answer::ok;
 use super::problem::HttpResult;
+use crate::auth::PeerAddress;
 use crate::failure::Failure;
-use crate::people::PeerAddress;
 use crate::shared::SharedState;
 
 /// The maximum number of gateways in a response.

@@ -13,10 +13,10 @@ use super::admin_fields::{self, AdminFields};
 use super::problem::{Problem, no_method};
 use super::{calls, limit, probes, route};
 use crate::admin;
+use crate::auth::sessions;
 use crate::connection::console_socket;
 use crate::connection::upgrade::upgrade;
 use crate::failure::Failure;
-use crate::people::sessions;
 use crate::shared::Shared;
 
 pub(crate) fn router(shared: Arc<Shared>) -> Router {

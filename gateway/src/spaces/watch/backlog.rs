@@ -105,7 +105,10 @@ impl Listener for Backlog {
     }
 
     fn interrupt(&self, partition: PartitionId, cause: Interruption) {
-        if self.sole_partition.is_none_or(|sole_partition| sole_partition == partition) {
+        if self
+            .sole_partition
+            .is_none_or(|sole_partition| sole_partition == partition)
+        {
             self.contents
                 .lock()
                 .closed

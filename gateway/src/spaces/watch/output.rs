@@ -14,8 +14,8 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::backlog::Queued;
+use crate::auth::Caller;
 use crate::failure::Failure;
-use crate::people::Caller;
 use crate::protocol::frame::Frame;
 use crate::protocol::message;
 use crate::protocol::topic::Topic;

@@ -16,9 +16,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::backlog::{Backlog, Closed, Queued, change_json, entry_json};
 use super::output::{Output, Positions, Reader, Stage, cursor_head, read_cursor};
+use crate::auth::Caller;
 use crate::failure::Failure;
 use crate::observe::ResumedFrom;
-use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
@@ -173,7 +173,10 @@ impl Watch {
             following.push(follow(shared, &self.space, partition));
         }
         let _leases = try_join_all(following).await?;
-        let backlog = Arc::new(Backlog::new(&output.reader.byte_budget, self.sole_partition));
+        let backlog = Arc::new(Backlog::new(
+            &output.reader.byte_budget,
+            self.sole_partition,
+        ));
         let listener: Arc<dyn Listener> = backlog.clone();
         let _registration = shared.hub.spaces.add(&self.space, &self.plan, listener);
         output.positions = self.dispatched(shared);
@@ -246,12 +249,13 @@ impl Watch {
                 &shared.hub,
                 (seen, upto),
                 Reach::Memory,
-                |cursor, _, change| match change.of_units() {
+                |cursor, _, change| match change.as_unit_change() {
                     Some(units::Change::Space(change)) if change.space == *space => {
                         let [was_inside, is_inside] = self.plan.matches(change);
                         if was_inside || is_inside {
                             let json = change_json(change, is_inside);
-                            let Some(queued) = Queued::new(&output.reader.byte_budget, cursor, json)
+                            let Some(queued) =
+                                Queued::new(&output.reader.byte_budget, cursor, json)
                             else {
                                 return false;
                             };
@@ -281,7 +285,7 @@ impl Watch {
         loop {
             let _guard = reader.paging.lock().await;
             let (page, position) = self.page(shared, partition, after).await?;
-            shared.hub.reach(position).await?;
+            shared.hub.wait_until_dispatched(position).await?;
             let contents = backlog.take();
             if let Some(closed) = contents.closed {
                 return Err(Stopped::Closed(closed));
@@ -374,7 +378,7 @@ async fn follow(shared: &Shared, space: &str, partition: PartitionId) -> Result<
     let (grid, hub) = (&shared.grid, &shared.hub);
     let following = pin!(async {
         let lease = hub.follow_key(partition, feed_key(space)).await?;
-        hub.reach(
+        hub.wait_until_dispatched(
             grid.position(partition, Read::Linearizable, grid.deadline())
                 .await?,
         )

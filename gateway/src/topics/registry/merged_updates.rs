@@ -17,12 +17,12 @@ use crate::topics::subscription::{Delivery, IfSlow};
 impl Registry {
     /// The paces that have pending updates.
     pub fn pending(&self) -> impl Iterator<Item = Pace> {
-        Pace::all().filter(|pace| !self.pending[pace.place()].is_empty())
+        Pace::all().filter(|pace| !self.pending[pace.index()].is_empty())
     }
 
     /// Publishes the pending updates of a pace: one message per changed topic, with its current state.
     pub fn publish(&mut self, pace: Pace) {
-        for topic in std::mem::take(&mut self.pending[pace.place()]) {
+        for topic in std::mem::take(&mut self.pending[pace.index()]) {
             match self.streams.get_mut(&topic) {
                 Some(stream) => {
                     let audience = stream.subscribers.at(pace);
@@ -43,7 +43,7 @@ impl Registry {
             return;
         }
         let Poll::Ready(update) = state.update(topic, pace, (cursor, &self.epoch)) else {
-            self.pending[pace.place()].insert(topic);
+            self.pending[pace.index()].insert(topic);
             return;
         };
         self.dispatches.extend(update.map(|message| Dispatch {
@@ -63,7 +63,7 @@ impl Stream {
     ) -> Vec<Dispatch> {
         let mut dispatches = Vec::new();
         for pace in Pace::merged() {
-            let pending = &mut pending[pace.place()];
+            let pending = &mut pending[pace.index()];
             let audience = match (&next.update, &next.own) {
                 (None, _) if pending.remove(&topic) => self.subscribers.at(pace),
                 (Some(_), Some((owner, _))) if pending.contains(&topic) => {

@@ -194,8 +194,9 @@ fn recursive_schemas_and_definitions_of_the_same_name_keep_their_meaning() {
 fn lists_and_objects_in_a_query_string_are_json() {
     let properties = json!({"after": {"oneOf": [{"type": "string"}, {"type": "null"}]}, "limit": {"type": "integer"}, "tags": {"type": "array"}});
     let input = json!({"type": "object", "properties": properties, "required": ["limit"]});
-    let (http, _) =
-        item_documents(&json!([{"kind": "query", "name": "list", "roles": ["user"], "input": input}]));
+    let (http, _) = item_documents(
+        &json!([{"kind": "query", "name": "list", "roles": ["user"], "input": input}]),
+    );
     let parameters = &http["paths"]["/v1/units/shop/cart/{entity_id}/list"]["get"]["parameters"];
     let expected = json!([
         {"$ref": "#/components/parameters/EntityId"},

@@ -133,27 +133,29 @@ impl Check<'_> {
             let target = target.ok_or_else(|| format!("{reference} leads nowhere"))?;
             return self.alternatives(root, target, &keywords, depth + 1);
         }
-        let choices =
-            if let Some(Value::Array(all)) = keywords.remove("oneOf").or_else(|| keywords.remove("anyOf")) {
-                all
-            } else if let Some(Value::Array(values)) = keywords.remove("enum") {
-                values
-                    .into_iter()
-                    .map(|value| schema_with("const", value))
-                    .collect()
-            } else if let Some(value) = keywords.get("const") {
-                keywords.insert("type".to_owned(), type_of_value(value).into());
-                return Ok(vec![keywords]);
-            } else if keywords.get("type").is_some_and(Value::is_string) {
-                return Ok(vec![keywords]);
-            } else if let Some(Value::Array(types)) = keywords.remove("type") {
-                types
-                    .into_iter()
-                    .map(|name| schema_with("type", name))
-                    .collect()
-            } else {
-                TYPES.map(|name| schema_with("type", name.into())).to_vec()
-            };
+        let choices = if let Some(Value::Array(all)) = keywords
+            .remove("oneOf")
+            .or_else(|| keywords.remove("anyOf"))
+        {
+            all
+        } else if let Some(Value::Array(values)) = keywords.remove("enum") {
+            values
+                .into_iter()
+                .map(|value| schema_with("const", value))
+                .collect()
+        } else if let Some(value) = keywords.get("const") {
+            keywords.insert("type".to_owned(), type_of_value(value).into());
+            return Ok(vec![keywords]);
+        } else if keywords.get("type").is_some_and(Value::is_string) {
+            return Ok(vec![keywords]);
+        } else if let Some(Value::Array(types)) = keywords.remove("type") {
+            types
+                .into_iter()
+                .map(|name| schema_with("type", name))
+                .collect()
+        } else {
+            TYPES.map(|name| schema_with("type", name.into())).to_vec()
+        };
         let mut all = Vec::new();
         for choice in &choices {
             all.extend(self.alternatives(root, choice, &keywords, depth + 1)?);

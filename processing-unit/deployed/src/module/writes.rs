@@ -144,7 +144,8 @@ impl Tracker {
     fn store(&mut self, value: ValType, offset: u64) -> Option<Mark> {
         match self.operands[..] {
             [.., Operand::Local(local, added), _]
-                if self.marked & local_bit(local) != 0 && offset + u64::from(added) <= OFFSET_MAX =>
+                if self.marked & local_bit(local) != 0
+                    && offset + u64::from(added) <= OFFSET_MAX =>
             {
                 None
             }

@@ -19,7 +19,7 @@ mod time;
 
 use serde::{Deserialize, Serialize};
 
-pub use range::{Bounds, Edge, Range, cursor, entry_of};
+pub use range::{Bounds, Edge, Range, cursor, decode_cursor};
 pub(crate) use scalar::tags_of_type;
 
 /// The definition of an index.

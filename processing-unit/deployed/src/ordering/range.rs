@@ -51,7 +51,7 @@ pub fn cursor(entry: &[u8]) -> String {
 
 /// The inverse of [`cursor`].
 #[must_use]
-pub fn entry_of(cursor: &str) -> Option<Vec<u8>> {
+pub fn decode_cursor(cursor: &str) -> Option<Vec<u8>> {
     let digit = |byte: &u8| char::from(*byte).to_digit(16);
     let pairs = cursor.as_bytes().chunks(2);
     pairs
@@ -124,8 +124,8 @@ impl Range {
             entry
         };
         let after = self.after.as_deref().map(|cursor| {
-            let entry =
-                entry_of(cursor).filter(|entry| !entry.is_empty() && entry.starts_with(&prefix));
+            let entry = decode_cursor(cursor)
+                .filter(|entry| !entry.is_empty() && entry.starts_with(&prefix));
             entry.ok_or("the cursor is not from this query: start again without it")
         });
         let (mut end, mut start) = (with_suffix(prefix.clone(), Some(MAX_BYTE)), prefix);

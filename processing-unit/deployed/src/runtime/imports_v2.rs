@@ -101,7 +101,12 @@ impl Buffers {
         Ok(json)
     }
 
-    fn decode_to_store(&mut self, label: &str, bytes: Bytes<'_>, bytes_max: usize) -> Result<Json, Stop> {
+    fn decode_to_store(
+        &mut self,
+        label: &str,
+        bytes: Bytes<'_>,
+        bytes_max: usize,
+    ) -> Result<Json, Stop> {
         let json = self.decode(label, bytes, bytes_max)?;
         self.fuel += STORED_BYTE_FUEL * json.as_str().len() as u64;
         Ok(json)

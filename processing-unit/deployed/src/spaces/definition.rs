@@ -232,7 +232,7 @@ impl Definition {
         let release = Release {
             program: Arc::new(Program::new(Vec::new())),
             digest: format!("{:x}", Sha256::digest(json.as_str())),
-            space: Some(Arc::new(Space::of_manifest(&json)?)),
+            space: Some(Arc::new(Space::from_manifest(&json)?)),
             manifest: json,
             interface: manifest.interface(),
             webhooks: BTreeMap::new(),
@@ -243,7 +243,7 @@ impl Definition {
 
     /// `None` for a unit's manifest.
     #[must_use]
-    pub fn of_manifest(json: &Json) -> Option<Self> {
+    pub fn from_manifest(json: &Json) -> Option<Self> {
         SpaceManifest::of(json).map(|manifest| manifest.space)
     }
 
@@ -311,7 +311,7 @@ pub struct Space {
 impl Space {
     /// # Errors
     /// The manifest is invalid, or a unit's.
-    pub fn of_manifest(json: &Json) -> Result<Self, String> {
+    pub fn from_manifest(json: &Json) -> Result<Self, String> {
         let Manifest {
             name,
             entities,

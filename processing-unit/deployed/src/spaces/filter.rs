@@ -13,7 +13,7 @@ use super::rejection::{Code, Rejection};
 use crate::json::Json;
 use crate::limits::{ID_BYTES_MAX, INDEX_FIELDS_MAX, PAGE_BYTES_MAX, PAYLOAD_BYTES_MAX};
 use crate::names::group_key;
-use crate::ordering::{Bounds, Edge, Field, Index, cursor, entry_of, extract, tags_of_type};
+use crate::ordering::{Bounds, Edge, Field, Index, cursor, decode_cursor, extract, tags_of_type};
 
 /// Stands for a missing field after the first, so that a query on the leading fields still finds the entry.
 const MISSING: u8 = 0;
@@ -259,7 +259,7 @@ impl Plan {
             let (_, key) = index.split(last);
             !key.is_empty() && !key.contains(char::is_control)
         };
-        let last = entry_of(cursor)
+        let last = decode_cursor(cursor)
             .filter(|last| {
                 self.bounds.contains(last)
                     && self.index.as_ref().is_none_or(|index| has_key(index, last))

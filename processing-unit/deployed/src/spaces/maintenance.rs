@@ -50,7 +50,7 @@ impl Table {
     }
 
     /// Whether the space is dropped, and has no entries left.
-    pub(crate) const fn is_gone(&self) -> bool {
+    pub(crate) const fn is_fully_dropped(&self) -> bool {
         self.settings.is_dropped && self.len == 0
     }
 
@@ -139,7 +139,10 @@ impl Table {
         } else {
             Vec::new()..end
         };
-        for &handle in self.keys.range(&self.heap, &rest, Predicate::All, !is_filling) {
+        for &handle in self
+            .keys
+            .range(&self.heap, &rest, Predicate::All, !is_filling)
+        {
             match is_filling {
                 true => index.add(&self.heap, handle),
                 false => index.remove(&self.heap, handle),

@@ -98,7 +98,8 @@ impl Spaces {
 
     /// Returns the remaining bytes.
     pub(crate) fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
-        let ((home, spaces), rest): (SlotSnapshot<'_, HomeState>, _) = codec::decode_borrowed_prefix(bytes)?;
+        let ((home, spaces), rest): (SlotSnapshot<'_, HomeState>, _) =
+            codec::decode_borrowed_prefix(bytes)?;
         if let Some((clock, all)) = home {
             self.clock = clock;
             for (name, settings, indexes) in all {
@@ -178,7 +179,8 @@ impl SpacesView {
                         handles.map(|handle| heap.get(handle)).collect(),
                     ))
                 });
-        let encoded: SlotSnapshot<'_, &HomeState> = (is_home.then_some(&self.home), spaces.collect());
+        let encoded: SlotSnapshot<'_, &HomeState> =
+            (is_home.then_some(&self.home), spaces.collect());
         codec::encode_into(&encoded, out)
     }
 }

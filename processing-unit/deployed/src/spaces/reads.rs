@@ -10,7 +10,7 @@ use super::messages::{Answer, Caller, Found, Query, Read, Source};
 use super::record::Record;
 use super::rejection::{Code, Rejection};
 use super::table::Table;
-use super::tree::{Indexed, Item, Tree, Predicate};
+use super::tree::{Indexed, Item, Predicate, Tree};
 use crate::limits::FIND_ROWS_MAX;
 use crate::ordering::Index;
 use crate::status::{IndexStatus, UnitStatus};

@@ -11,7 +11,7 @@ use super::entry::{EntryChange, Reason, feed_key};
 use super::filter::{MAX_BYTE, position, prefix_range};
 use super::heap::{Directory, Handle, Heap};
 use super::record::{Header, NEVER, Record};
-use super::tree::{Indexed, Item, Summary, Tree, Predicate};
+use super::tree::{Indexed, Item, Predicate, Summary, Tree};
 use crate::json::Json;
 use crate::ordering::{Index, extract};
 
@@ -121,13 +121,17 @@ impl IndexTree {
     }
 
     pub(super) fn add(&mut self, heap: &Heap, handle: Handle) {
-        if let Some(position) = self.update_totals(heap.get(handle), |total, amount| *total += amount) {
+        if let Some(position) =
+            self.update_totals(heap.get(handle), |total, amount| *total += amount)
+        {
             self.tree.insert(heap, (position[..].into(), handle));
         }
     }
 
     pub(super) fn remove(&mut self, heap: &Heap, handle: Handle) {
-        if let Some(position) = self.update_totals(heap.get(handle), |total, amount| *total -= amount) {
+        if let Some(position) =
+            self.update_totals(heap.get(handle), |total, amount| *total -= amount)
+        {
             self.tree.remove(heap, &position);
         }
     }
@@ -286,7 +290,9 @@ impl Table {
             feed: self.feed,
             id: mutation.id,
             reason: mutation.reason,
-            entry: mutation.header.entry(mutation.key, mutation.value, Timestamp::ZERO),
+            entry: mutation
+                .header
+                .entry(mutation.key, mutation.value, Timestamp::ZERO),
             before,
             is_exported: self.settings.is_exported,
         });

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::heap::{Directory, Handle, Heap};
 use super::record::{Header, Record};
-use super::tree::{Tree, Predicate};
+use super::tree::{Predicate, Tree};
 
 const KEYS: u64 = 1_500;
 const STEPS: u64 = 6_000;
@@ -116,7 +116,11 @@ fn packed_records_match_a_map_and_views_do_not_see_later_writes() {
             stores.write(random_below(KEYS), header, value);
         }
         if step % 100 == 0 {
-            stores.check_tree(random_below(KEYS), random_below(2 * KEYS), header.expires_at);
+            stores.check_tree(
+                random_below(KEYS),
+                random_below(2 * KEYS),
+                header.expires_at,
+            );
             stores.check_records(Bound::Included(id_of(random_below(KEYS))));
             stores.check_records(Bound::Excluded(id_of(random_below(KEYS))));
             view.check_records(Bound::Unbounded);

@@ -111,7 +111,11 @@ impl Transaction<'_, '_> {
             )));
         }
         let now = self.work.clock.now;
-        let staged = self.mutations.iter().rfind(|mutation| mutation.id == key.id).cloned();
+        let staged = self
+            .mutations
+            .iter()
+            .rfind(|mutation| mutation.id == key.id)
+            .cloned();
         let stored = match &staged {
             Some(mutation) => mutation.result(),
             None => self.table.get(key.id),

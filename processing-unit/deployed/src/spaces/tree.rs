@@ -153,7 +153,9 @@ impl<T: Item> Tree<T> {
     /// The child that covers a position or, in a leaf, the number of items below it.
     fn search(&self, heap: &Heap, position: &[u8]) -> usize {
         match self.children.get(1..) {
-            Some(after_first) => after_first.partition_point(|child| child.first().position(heap) <= position),
+            Some(after_first) => {
+                after_first.partition_point(|child| child.first().position(heap) <= position)
+            }
             None => self
                 .items
                 .partition_point(|item| item.position(heap) < position),
@@ -291,7 +293,10 @@ impl<T: Item> Tree<T> {
         let Range { start, end } = self.span(heap, bounds);
         let arrivals = (start..end).map(|at| match self.children.get(at) {
             Some(child) => {
-                let has_boundary = [has_boundary[0] && at == start, has_boundary[1] && at + 1 == end];
+                let has_boundary = [
+                    has_boundary[0] && at == start,
+                    has_boundary[1] && at + 1 == end,
+                ];
                 child.first_arrival(heap, bounds, has_boundary)
             }
             None => Summary::of(heap, &self.items[at]).first_unleased_arrival,

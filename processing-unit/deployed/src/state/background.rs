@@ -10,10 +10,10 @@ use uuid::Uuid;
 
 use super::backlog::{Attempt, Wait};
 use super::calls::{PAUSE_MS, Task};
-use super::census::UnitSummary;
 use super::quotas::MESSAGES_FULL;
-use super::registry::{LogSource, SweepPurpose, Sweep, Unit};
+use super::registry::{LogSource, Sweep, SweepPurpose, Unit};
 use super::share::{STEP_FUEL, Share};
+use super::summary::UnitSummary;
 use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
 use crate::limits::ENTRY_BACKGROUND_FUEL_MAX;
@@ -84,7 +84,10 @@ impl Unit {
             let (at, _, (receiver, _)) = attempt;
             step(at, receiver, StepKind::WaitingMessage(attempt))
         });
-        let (sweep_at, deleted) = (self.maintenance.sweeping.paced_at(), summary.deleted.first());
+        let (sweep_at, deleted) = (
+            self.maintenance.sweeping.paced_at(),
+            summary.deleted.first(),
+        );
         let free = deleted.and_then(|key| {
             step(
                 self.maintenance.freeing.paced_at(),
@@ -198,7 +201,9 @@ impl Units {
     fn lanes(&self, name: &str, unit: &Unit) -> [[Option<Step>; 3]; 3] {
         let home = self.registry.home.unwrap_or_default();
         match self.spaces.table(name) {
-            Some(table) if !table.is_gone() => unit.space_lanes(table, home, &self.suspended),
+            Some(table) if !table.is_fully_dropped() => {
+                unit.space_lanes(table, home, &self.suspended)
+            }
             _ => unit.lanes(self.entities.summary(name), home, &self.suspended),
         }
     }
@@ -240,13 +245,13 @@ impl Units {
         // `next_deadline_entity` must make the same choice without knowing the entry's time.
         let time = self
             .due
-            .filter(|due| entry.has_containment() && *due <= now);
+            .filter(|due| entry.has_fault_isolation() && *due <= now);
         let Some((name, step)) = self.next_step(time.unwrap_or(now)) else {
             return;
         };
         let (name, busy_shares) = (name.clone(), self.registry.busy_shares(now));
         // Moving legacy failures to the backlog changes the inbox, so it takes the place of the chosen step.
-        if entry.has_containment() && !self.registry.units[&name].failed.is_empty() {
+        if entry.has_fault_isolation() && !self.registry.units[&name].failed.is_empty() {
             self.with_unit(entry, &name, |_| ());
             return self.schedule();
         }
@@ -303,7 +308,7 @@ impl UnitContext<'_> {
     /// The time of the next attempt of a task that has used `fuel`, and must wait for this reason.
     pub(super) fn retry_at(&mut self, reason: &str, fuel: u64) -> Timestamp {
         let wait = match reason {
-            _ if !self.entry.has_containment() => return self.entry.now() + PAUSE_MS,
+            _ if !self.entry.has_fault_isolation() => return self.entry.now() + PAUSE_MS,
             MESSAGES_FULL => Wait::Short,
             _ => Wait::Long,
         };
@@ -351,17 +356,17 @@ impl UnitContext<'_> {
             allowance: timer.allowance,
             timer: Some(&id),
         });
-        let has_containment = self.entry.has_containment();
+        let has_fault_isolation = self.entry.has_fault_isolation();
         let remaining_timer = match &outcome {
             Outcome::Done(_) => return Some(fuel),
-            Outcome::Rejected { .. } if !has_containment => None,
+            Outcome::Rejected { .. } if !has_fault_isolation => None,
             Outcome::Busy(reason) => Some(Timer {
                 at: Some(self.retry_at(reason, fuel)),
                 ..timer
             }),
             _ => Some(Timer {
                 at: None,
-                error: has_containment
+                error: has_fault_isolation
                     .then(|| TaskError::new(self.entry.now(), &outcome.error_text())),
                 ..timer
             }),

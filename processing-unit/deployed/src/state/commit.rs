@@ -5,10 +5,10 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 
 use super::calls::Task;
-use super::census::footprint;
 use super::entities::row_record;
 use super::quotas::{MESSAGES_FULL, in_flight_max};
 use super::share::ROW_FUEL;
+use super::summary::footprint;
 use super::{Entry, UnitContext};
 use crate::interface::Kind;
 use crate::limits::{
@@ -43,7 +43,7 @@ fn size_text(bytes: u64) -> String {
 /// Whether a timer for `at` belongs to the chain of the call that sets it. A time in the past does not: that is a periodic timer
 /// which catches up after an outage.
 fn continues_chain(entry: &dyn Entry, at: Timestamp) -> bool {
-    match entry.has_containment() {
+    match entry.has_fault_isolation() {
         true => at == entry.now(),
         false => at.max(entry.now()).millis_since(entry.now()) < CHAIN_PAUSE_MS,
     }
@@ -73,8 +73,11 @@ impl UnitContext<'_> {
                     shape: patch.totals.shape,
                     ..row
                 };
-                self.entry
-                    .emit(Change::Stored(row_record(patch.address.clone(), row, exists)));
+                self.entry.emit(Change::Stored(row_record(
+                    patch.address.clone(),
+                    row,
+                    exists,
+                )));
                 count += 1;
             }
         }
@@ -132,7 +135,7 @@ impl UnitContext<'_> {
             // A call that deletes the state and leaves no row deletes the entity.
             if member.is_state_deleted
                 && member.draft.totals().rows == 0
-                && self.entry.has_containment()
+                && self.entry.has_fault_isolation()
             {
                 member.clear();
             }
@@ -141,7 +144,7 @@ impl UnitContext<'_> {
         self.draft_timers(&mut effects, *allowance.as_ref().unwrap_or(&0));
         self.check_size(effects.members.iter().map(|member| &member.draft))?;
         let allowance = allowance?;
-        match self.entry.has_containment() {
+        match self.entry.has_fault_isolation() {
             true => self.check_quotas(task.kind, release, &effects),
             false => self.check_shared_quotas(task.kind, &effects),
         }
@@ -208,7 +211,7 @@ impl UnitContext<'_> {
         for (sender, to, name, input) in effects.messages {
             self.unit.open_messages += 1;
             let receiver = to.key;
-            if entry.has_containment() {
+            if entry.has_fault_isolation() {
                 self.unit.quotas.note_sent(receiver);
             }
             let message = UnitMessage {
@@ -313,7 +316,8 @@ impl UnitContext<'_> {
             )));
         }
         if growth > 0
-            && self.entities.summary(self.name).bytes(has_large_units) + growth > limits.unit_bytes()
+            && self.entities.summary(self.name).bytes(has_large_units) + growth
+                > limits.unit_bytes()
         {
             return Err(over_limit(format!(
                 "the unit's entities in this partition would exceed {}: delete some{}",
@@ -343,7 +347,7 @@ impl UnitContext<'_> {
         let early = timers.filter(|(at, _)| continues_chain(self.entry, *at));
         let caused = (effects.messages.len() + effects.requests.len() + early.count()) as u32;
         let left = task.allowance.checked_sub(caused).ok_or_else(|| {
-            let pause_ms = if self.entry.has_containment() { 1 } else { CHAIN_PAUSE_MS };
+            let pause_ms = if self.entry.has_fault_isolation() { 1 } else { CHAIN_PAUSE_MS };
             over_limit(format!(
                 "a chain of timers and messages is longer than {CHAIN_MAX}, or branches too often: break the loop, or set a \
                  timer at least {pause_ms} ms ahead"

@@ -82,7 +82,7 @@ impl UnitContext<'_> {
             return self.queue_in_backlog(&received);
         }
         self.unit.inbox.push_back(received);
-        if self.entry.has_containment() && self.suspended.contains(&to) {
+        if self.entry.has_fault_isolation() && self.suspended.contains(&to) {
             self.divert_inbox(None);
         }
     }
@@ -197,7 +197,9 @@ impl UnitContext<'_> {
         *credit = credit.saturating_sub(fuel);
         match outcome {
             Outcome::Done(_) => self.acknowledge(&received),
-            _ if !self.entry.has_containment() => self.settle_without_backlog(received, outcome),
+            _ if !self.entry.has_fault_isolation() => {
+                self.settle_without_backlog(received, outcome)
+            }
             Outcome::Busy(reason) => {
                 let (task, at) = (
                     self.admit_to_backlog(&received),
@@ -369,7 +371,7 @@ impl UnitContext<'_> {
 
     pub(super) fn enqueue(&mut self, webhook: Webhook) {
         self.unit.open_webhooks += 1;
-        if self.entry.has_containment() {
+        if self.entry.has_fault_isolation() {
             self.unit.quotas.open_webhook(&webhook.name);
         }
         self.entry.enqueue(webhook);
@@ -385,7 +387,7 @@ impl UnitContext<'_> {
         };
         let text = format!("the webhook was not delivered: {reason}");
         self.log_error(&webhook.from, &webhook.name, &text);
-        if !self.entry.has_containment() || self.unit.versions.active().is_none() {
+        if !self.entry.has_fault_isolation() || self.unit.versions.active().is_none() {
             return;
         }
         let payload = Payload::Webhook(Arc::new(Webhook {

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::backlog::Backlog;
-use super::registry::{SweepPurpose, Sweep, Unit};
+use super::registry::{Sweep, SweepPurpose, Unit};
 use super::requests::Requests;
 use super::versions::Versions;
 use super::{Entry, UnitContext, Units};
@@ -258,7 +258,8 @@ impl Units {
         change: (&str, u64),
     ) {
         let is_removing = self.with_unit(entry, change.0, |context| {
-            if let Some((_, action)) = context.unit.staged.take_if(|(epoch, _)| *epoch == change.1) {
+            if let Some((_, action)) = context.unit.staged.take_if(|(epoch, _)| *epoch == change.1)
+            {
                 context.unit.epoch = change.1;
                 context.switch_version(action, (coordinator, home));
             }
@@ -285,7 +286,7 @@ impl Units {
             }) = unit.sweep
             && let Some(home) = self.registry.home
             && self.entities.summary(name).is_empty()
-            && self.spaces.table(name).is_none_or(Table::is_gone)
+            && self.spaces.table(name).is_none_or(Table::is_fully_dropped)
         {
             send(
                 entry,

@@ -10,7 +10,7 @@ use grid_core::{Slot, SlotMap};
 use imbl::OrdMap;
 use uuid::Uuid;
 
-use super::census::{UnitSummary, footprint};
+use super::summary::{UnitSummary, footprint};
 use crate::json::Json;
 use crate::messages::Row;
 use crate::names::Address;
@@ -78,9 +78,14 @@ impl Entities {
     }
 
     /// Creates both if they are missing. Call [`Self::drop_empty`] after removing anything.
-    fn slot_and_summary_mut(&mut self, unit: &str, key: Uuid) -> (&mut SlotEntities, &mut UnitSummary) {
+    fn slot_and_summary_mut(
+        &mut self,
+        unit: &str,
+        key: Uuid,
+    ) -> (&mut SlotEntities, &mut UnitSummary) {
         if !self.summaries.contains_key(unit) {
-            self.summaries.insert(unit.to_owned(), UnitSummary::default());
+            self.summaries
+                .insert(unit.to_owned(), UnitSummary::default());
         }
         let slot = self.slots.get_mut(Slot::of(key));
         (

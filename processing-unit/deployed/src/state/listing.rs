@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use grid_core::{Slot, SlotMap, Timestamp};
 
-use super::census::shared_entry;
 use super::entities::{Entities, SlotEntities};
+use super::summary::shared_entry;
 use super::versions::{Versions, unknown_unit};
 use crate::find::{Find, Found, FoundRow};
 use crate::json::Json;

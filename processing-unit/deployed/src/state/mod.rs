@@ -13,7 +13,6 @@
 mod background;
 mod backlog;
 mod calls;
-mod census;
 mod commit;
 mod delivery;
 mod deployment;
@@ -30,6 +29,7 @@ mod requests;
 mod share;
 mod snapshot;
 mod spaces;
+mod summary;
 mod sweep;
 mod versions;
 
@@ -53,7 +53,7 @@ pub trait Entry {
     /// The entry's time.
     fn now(&self) -> Timestamp;
     /// Whether the entry's feature level is at least `LEVEL_FAULT_ISOLATION`, which adds the backlog, quotas for each receiver, and the newer rules for timers.
-    fn has_containment(&self) -> bool;
+    fn has_fault_isolation(&self) -> bool;
     /// Whether the entry's feature level is at least `LEVEL_LARGE_UNITS`, which adds large entities and module interface 2.
     fn has_large_units(&self) -> bool;
     /// Whether work that adds data must be rejected or wait.
@@ -123,7 +123,8 @@ impl Units {
                 resolution,
                 ..
             } => {
-                let found = self.with_unit(entry, &unit, |context| context.resolve(&tasks, &resolution));
+                let found =
+                    self.with_unit(entry, &unit, |context| context.resolve(&tasks, &resolution));
                 Reply::Found(found.unwrap_or(0))
             }
             Command::Edit { to, edit, by } => {
@@ -161,7 +162,9 @@ impl Units {
                 });
             }
             NoticeBody::Answer(id, response) => {
-                self.with_unit(entry, &unit, |context| context.receive_answer(id, &response));
+                self.with_unit(entry, &unit, |context| {
+                    context.receive_answer(id, &response)
+                });
             }
             NoticeBody::Handled | NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => {
                 self.with_unit(entry, &unit, |context| {
@@ -195,7 +198,7 @@ impl Units {
             spaces: &mut self.spaces,
             suspended: &self.suspended,
         };
-        if !current.unit.failed.is_empty() && current.entry.has_containment() {
+        if !current.unit.failed.is_empty() && current.entry.has_fault_isolation() {
             current.move_legacy_failures_to_backlog();
         }
         Some(operation(&mut current))

@@ -7,10 +7,10 @@ use grid_core::{Slot, SlowAnswer, Timestamp};
 
 use super::Units;
 use super::calls::{Handler, Task, scope};
-use super::census::UnitSummary;
 use super::listing::CapturedPage;
 use super::registry::{LogSource, Logs, Unit};
 use super::share::{SHARE_EXHAUSTED, Share};
+use super::summary::UnitSummary;
 use super::versions::unknown_unit;
 use crate::find::{Find, Found};
 use crate::interface::Kind;

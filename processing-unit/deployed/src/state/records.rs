@@ -76,7 +76,9 @@ impl Units {
             };
             Some(move || match next {
                 Source::Entity(row) => row(),
-                Source::Space((id, space, entry)) => Row::from_space_entry(space, id, &entry(), false),
+                Source::Space((id, space, entry)) => {
+                    Row::from_space_entry(space, id, &entry(), false)
+                }
             })
         })
     }

@@ -101,7 +101,12 @@ impl Unit {
     }
 
     /// Applies a receiver's notice about a message that was sent from here in `epoch`.
-    pub(super) fn apply_acknowledgement(&mut self, receiver: Uuid, epoch: u64, acknowledgement: NoticeBody) {
+    pub(super) fn apply_acknowledgement(
+        &mut self,
+        receiver: Uuid,
+        epoch: u64,
+        acknowledgement: NoticeBody,
+    ) {
         match acknowledgement {
             _ if epoch < self.first_epoch => {}
             NoticeBody::Blocked(name) => self.quotas.block(name),

@@ -96,7 +96,7 @@ impl UnitContext<'_> {
             .filter(|entity| entity.names().unit == self.name)?;
         let mut timer = entity.timer(id).filter(|timer| timer.at.is_none())?;
         let address = entity.address(key);
-        if self.entry.has_containment() {
+        if self.entry.has_fault_isolation() {
             timer.allowance = CHAIN_MAX;
             let task = describe_timer(&address, id, &timer);
             match resolution {

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::UnitContext;
 use super::entities::row_record;
-use super::registry::{Phase, SweepPurpose, Sweep};
+use super::registry::{Phase, Sweep, SweepPurpose};
 use super::share::{ROW_FUEL, STEP_FUEL};
 use crate::json::Json;
 use crate::limits::LARGE_ENTITY_BYTES_MAX;

@@ -162,7 +162,10 @@ impl Draft {
         reverse: bool,
     ) -> impl Iterator<Item = Option<CellRef<'a>>> + use<'a> {
         let stored = self.base.as_ref().map(|base| base.cells(range));
-        let changes = self.patch.changes.range::<[u8], _>(cell::empty_if_inverted(range));
+        let changes = self
+            .patch
+            .changes
+            .range::<[u8], _>(cell::empty_if_inverted(range));
         merge(
             cell::directed(stored.into_iter().flatten(), reverse),
             cell::directed(changes, reverse),

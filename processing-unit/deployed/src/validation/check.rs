@@ -130,7 +130,11 @@ impl Check<'_> {
             && self.checked[first..].contains(&None)
             && let Some(at) = self.unchecked(first, members)?.first()
         {
-            result = mismatch(path_segment(&members[*at].0), self.not_allowed_message(), Closeness::Detail);
+            result = mismatch(
+                path_segment(&members[*at].0),
+                self.not_allowed_message(),
+                Closeness::Detail,
+            );
         }
         self.checked.truncate(first);
         result
@@ -264,7 +268,11 @@ impl Check<'_> {
     /// The rules without subschemas. A rule for another type of value holds.
     fn assertion(&mut self, rule: &Rule, value: &Tree) -> Checked {
         match (rule, value) {
-            (Rule::Never, _) => mismatch(String::new(), self.not_allowed_message(), Closeness::OtherType),
+            (Rule::Never, _) => mismatch(
+                String::new(),
+                self.not_allowed_message(),
+                Closeness::OtherType,
+            ),
             (Rule::Types(types), _) => {
                 let found = match (value, self.schema.dialect) {
                     // A unit cannot read `1.0` as an integer.
@@ -430,7 +438,11 @@ impl Check<'_> {
                     for name in names {
                         self.spend(name.len())?;
                         if find(name).is_none() {
-                            return mismatch(path_segment(name), "is missing", Closeness::MissingField);
+                            return mismatch(
+                                path_segment(name),
+                                "is missing",
+                                Closeness::MissingField,
+                            );
                         }
                     }
                 }

@@ -353,7 +353,8 @@ impl<'a> Compiler<'a> {
                     .iter()
                     .find(|(name, _)| value == name)
                     .ok_or_else(|| {
-                        let known = quoted_list(formats::STRING_FORMATS.iter().map(|(name, _)| *name));
+                        let known =
+                            quoted_list(formats::STRING_FORMATS.iter().map(|(name, _)| *name));
                         format!("{value} is not supported: use a `pattern`, or one of {known}")
                     })?,
             ),

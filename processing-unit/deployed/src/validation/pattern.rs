@@ -257,7 +257,10 @@ impl Parser<'_> {
     fn parenthesised(&mut self, depth: usize) -> Result<Pattern, String> {
         for (start, is_positive) in [("?=", true), ("?!", false)] {
             if self.skip(start) {
-                return Ok(Pattern::Lookahead(Box::new(self.group(depth)?), is_positive));
+                return Ok(Pattern::Lookahead(
+                    Box::new(self.group(depth)?),
+                    is_positive,
+                ));
             }
         }
         if self.skip("?<=") || self.skip("?<!") {

@@ -210,7 +210,7 @@ fn rejected_tasks_are_listed_and_every_discard_records_their_content() {
 #[test]
 fn messages_that_failed_before_the_upgrade_stop_blocking_and_keep_their_numbers() {
     let mut grid = Grid::new();
-    grid.has_containment = false;
+    grid.has_fault_isolation = false;
     let flood = repeat(64, "(call $send 'thing' 'shop' 'crash' '7')");
     grid.deploy(
         &bank()
@@ -222,7 +222,7 @@ fn messages_that_failed_before_the_upgrade_stop_blocking_and_keep_their_numbers(
     assert!(is_busy(&call(&mut grid, ANN, "pay_bob")));
     grid.check();
 
-    grid.has_containment = true;
+    grid.has_fault_isolation = true;
     let before = grid.failed("bank");
     assert_eq!(
         resolve(&mut grid, &before[0], Resolution::Discard),
@@ -247,9 +247,9 @@ fn a_steady_timer_that_sends_messages_keeps_running_also_while_it_catches_up() {
 
 #[test]
 fn a_deleted_entitys_timer_does_not_fire_on_its_successor() {
-    for (has_containment, fired) in [(false, 1), (true, 0)] {
+    for (has_fault_isolation, fired) in [(false, 1), (true, 0)] {
         let mut grid = start();
-        grid.has_containment = has_containment;
+        grid.has_fault_isolation = has_fault_isolation;
         for name in ["credit_later", "close", "open"] {
             call(&mut grid, BOB, name).done();
         }

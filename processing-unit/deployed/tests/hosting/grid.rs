@@ -18,7 +18,7 @@ pub(crate) const USER: Uuid = Uuid::from_u128(7);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct FakeEntry {
-    has_containment: bool,
+    has_fault_isolation: bool,
     has_large_units: bool,
     is_memory_full: bool,
     now: Timestamp,
@@ -34,8 +34,8 @@ impl Entry for FakeEntry {
         self.now
     }
 
-    fn has_containment(&self) -> bool {
-        self.has_containment
+    fn has_fault_isolation(&self) -> bool {
+        self.has_fault_isolation
     }
 
     fn has_large_units(&self) -> bool {
@@ -90,8 +90,8 @@ pub(crate) struct Grid {
     grouped: Vec<String>,
     /// A partition that gets no messages.
     pub(crate) cut_off: Option<usize>,
-    pub(crate) has_containment: bool,
-    /// Takes effect only with `has_containment`, which is the lower feature level.
+    pub(crate) has_fault_isolation: bool,
+    /// Takes effect only with `has_fault_isolation`, which is the lower feature level.
     pub(crate) has_large_units: bool,
     pub(crate) is_memory_full: bool,
     pub(crate) now: Timestamp,
@@ -162,7 +162,7 @@ impl Grid {
             relay: VecDeque::new(),
             random_counter: 0,
             cut_off: None,
-            has_containment: true,
+            has_fault_isolation: true,
             has_large_units: true,
             grouped: Vec::new(),
             is_memory_full: false,
@@ -209,8 +209,8 @@ impl Grid {
     ) -> T {
         let partition = self.partition_of(key);
         let start = FakeEntry {
-            has_containment: self.has_containment,
-            has_large_units: self.has_containment && self.has_large_units,
+            has_fault_isolation: self.has_fault_isolation,
+            has_large_units: self.has_fault_isolation && self.has_large_units,
             is_memory_full: self.is_memory_full,
             now: self.now,
             random_counter: self.random_counter,

@@ -92,7 +92,9 @@ fn assert_reads_like_serde_json<T: DeserializeOwned + PartialEq + Debug>(text: &
 }
 
 #[track_caller]
-fn assert_round_trips_like_serde_json<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
+fn assert_round_trips_like_serde_json<T: Serialize + DeserializeOwned + PartialEq + Debug>(
+    value: &T,
+) {
     let text = serde_json::to_string_pretty(value).unwrap();
     let stored = write(value);
     assert_eq!(stored, Json::parse(text.as_bytes(), 60_000));

@@ -399,7 +399,9 @@ fn compare(steps: Vec<Step>) {
     }
     finish_background_work(&mut grid);
     assert!(
-        snapshots.iter().all(|(bytes, view)| *bytes == encoded(view)),
+        snapshots
+            .iter()
+            .all(|(bytes, view)| *bytes == encoded(view)),
         "a snapshot's view has changed"
     );
     let stored = grid.records().into_iter().filter_map(|row| {

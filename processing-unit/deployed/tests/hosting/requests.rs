@@ -182,7 +182,8 @@ fn a_service_that_charges_and_hangs_gives_unknown_and_then_a_late_answer() {
     assert_order(&grid, "ok", 2, true);
 
     pay(&mut grid);
-    let unsent = finish_service_request(&mut grid, &ServiceResult::NotSent("it is down".to_owned()));
+    let unsent =
+        finish_service_request(&mut grid, &ServiceResult::NotSent("it is down".to_owned()));
     assert_ne!(unsent.key, sent.key);
     assert_order(&grid, "not_done", 3, false);
     deploy(&mut grid, "");

@@ -1,8 +1,8 @@
 //! Limits the guessing of price codes.
 
 use gateway::Shared;
+use gateway::auth::{Caller, Role};
 use gateway::calls::{RawRequest, Work};
-use gateway::people::{Caller, Role};
 use gateway::quotas::{Meter, Quota, Usage, charge};
 
 /// Charges `wrong_codes` if the call has a price code that is unknown.

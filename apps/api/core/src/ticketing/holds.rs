@@ -3,9 +3,9 @@
 use app_rules::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRequest};
 use app_rules::{EventId, HoldId, LEVEL_HALLS, LEVEL_IDEMPOTENT_CONFIRM};
 use axum::http::Method;
+use gateway::auth::Role;
 use gateway::calls::{Call, CallContext, Permission};
 use gateway::convert::time;
-use gateway::people::Role;
 use gateway::quotas::Quota;
 use gateway::{AUDIT_LOG, Detail, ErrorCode, Failure, Shared};
 use schemars::JsonSchema;

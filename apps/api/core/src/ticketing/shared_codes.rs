@@ -66,7 +66,7 @@ impl Retries {
         }
         self.count += 1;
         let key = context.by.key(context.grid())?;
-        self.key = format!("{:032x}", key.of_part(&[b'c', self.count]).key.0);
+        self.key = format!("{:032x}", key.subkey(&[b'c', self.count]).key.0);
         let by = Requester {
             key: Some(&self.key),
             ..context.by

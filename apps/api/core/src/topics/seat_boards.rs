@@ -31,7 +31,7 @@ pub(super) fn register_event(
     registry.add_state(of, || Box::new(EventTopic::new(position)));
     let topic: &mut EventTopic = registry.state_mut(of).expect("just added");
     if topic.subscribers.insert(key, pace, outlet) {
-        topic.delivered[pace.place()] = position;
+        topic.delivered[pace.index()] = position;
     }
     let has_board = topic.board.is_some();
     (registry.cursor(), has_board)
@@ -128,7 +128,7 @@ impl StateTopic for EventTopic {
         let Some(board) = &self.board else {
             return Poll::Pending;
         };
-        let since = std::mem::replace(&mut self.delivered[pace.place()], at.0.index);
+        let since = std::mem::replace(&mut self.delivered[pace.index()], at.0.index);
         let unseen = board.unseen_since(since);
         Poll::Ready(unseen.map(|unseen| unseen_message(topic.id(), board, &unseen, at)))
     }

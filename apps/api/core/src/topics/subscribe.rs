@@ -17,7 +17,7 @@ use gateway::protocol::message;
 use gateway::protocol::pace::Pace;
 use gateway::protocol::topic::Topic;
 use gateway::topics::codec::EventCodec;
-use gateway::topics::past::{ClientCursor, Missed, NoReplay, SubscriptionStart, replay};
+use gateway::topics::past::{ClientCursor, Missed, ReplayError, SubscriptionStart, replay};
 use gateway::topics::source::TopicSource;
 use gateway::topics::subscribe::{REPLAY_EVENTS_MAX, Resumed};
 use gateway::topics::{Hub, Opening, Subscriber};
@@ -129,7 +129,7 @@ impl AppTopics {
         let head = hub.head(subscriber, topic, Pace::Immediate);
         // The snapshot of a user's own topic covers all missed events.
         let past = if topic.is_own() {
-            SubscriptionStart::NotRequested
+            SubscriptionStart::NoCursor
         } else {
             past
         };
@@ -204,7 +204,7 @@ impl AppTopics {
             let _guard = hub.query_lock_of(id).await;
             self.grid.event_currency(EventId(id)).await?;
         }
-        let pace = subscriber.pace.of_state(hub.state_interval_ms);
+        let pace = subscriber.pace.for_state_updates(hub.state_interval_ms);
         let (registered, has_board) = register_event(
             &mut hub.registry_of(id),
             id,
@@ -245,7 +245,7 @@ impl AppTopics {
         seen: ClientCursor,
         registered: Cursor,
         subscriber: &Subscriber,
-    ) -> Result<Missed, NoReplay> {
+    ) -> Result<Missed, ReplayError> {
         let from = seen.upto;
         let user = subscriber.user();
         let known = || {
@@ -257,7 +257,7 @@ impl AppTopics {
             // The board has every seat that existed at `registered`.
             let layout = |board: &Board, _| Arc::clone(board.layout());
             let layout = with_board(&hub.registry_of(id), id, layout);
-            let layout = layout.map_err(|missing| NoReplay::Later(no_board(missing)))?;
+            let layout = layout.map_err(|missing| ReplayError::Retryable(no_board(missing)))?;
             let mut past = ReplayedChanges {
                 from: from.index,
                 seats: BTreeMap::new(),
@@ -293,7 +293,7 @@ impl AppTopics {
             let show = |board: &Board, _| Some(unseen_message(id, board, &unseen?, at));
             let mut registry = hub.registry_of(id);
             let update = with_board(&registry, id, show);
-            let update = update.map_err(|missing| NoReplay::Later(no_board(missing)))?;
+            let update = update.map_err(|missing| ReplayError::Retryable(no_board(missing)))?;
             backfill_event(&mut registry, id, past, replayed_to);
             Ok((update.into_iter().chain(own).collect(), replayed_to))
         };

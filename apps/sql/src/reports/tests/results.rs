@@ -481,7 +481,10 @@ async fn check_filters(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&s
         .expect("read");
     assert_eq!((table.rows.len(), table.is_truncated), (3, true));
     let rejected = run(&Apps, &database.database.url, "pump_lag", &by_event).await;
-    assert!(matches!(rejected, Err(ReportError::FilterNotTaken { .. })));
+    assert!(matches!(
+        rejected,
+        Err(ReportError::UnsupportedFilter { .. })
+    ));
     let unknown = run(&Apps, &database.database.url, "nothing", &cut).await;
     assert!(matches!(unknown, Err(ReportError::Unknown { .. })));
 }

@@ -212,7 +212,7 @@ async fn a_pump_that_may_not_create_roles_starts_and_returns_the_statement() {
         .await
         .expect("granted");
     let state = migrate(&Apps, &mut pump).await.expect("again");
-    let RoleState::TooMuch { statement } = state else {
+    let RoleState::Overprivileged { statement } = state else {
         panic!("{state:?}");
     };
     sqlx::raw_sql(AssertSqlSafe(statement))
@@ -227,7 +227,7 @@ async fn a_pump_that_may_not_create_roles_starts_and_returns_the_statement() {
 
 #[tokio::test]
 async fn a_view_in_use_stays_and_an_older_one_is_replaced() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;
@@ -262,7 +262,7 @@ async fn a_view_in_use_stays_and_an_older_one_is_replaced() {
 
 #[tokio::test]
 async fn a_start_touches_only_outdated_views_and_one_in_use_holds_up_no_other() {
-    let Some(database) = TestDatabase::start_for_several().await else {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
         return;
     };
     let mut connection = database.migrated().await;

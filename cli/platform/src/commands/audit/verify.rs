@@ -55,7 +55,7 @@ pub(super) async fn run(build: Build, context: &Context, args: VerifyArgs) -> an
     let sql = build.for_database(&url).await?.sql();
     let report = verify(sql, &url, options, move |progress| match progress {
         Progress::Total(changes) => shown.set_length(changes),
-        Progress::Facts(read) | Progress::ArchiveBytes(read) => shown.inc(read),
+        Progress::Changes(read) | Progress::ArchiveBytes(read) => shown.inc(read),
         Progress::ArchiveTotal(bytes) => {
             shown.reset();
             shown.set_length(bytes);

@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use gateway::TokenSpec;
-use gateway::people::unit_roles::is_unit_role;
+use gateway::auth::unit_roles::is_unit_role;
 
 use crate::security::keys::{Keys as _, now_s, read_identity_key};
 

@@ -172,10 +172,10 @@ async fn freshness(context: &Context, url: &str) -> Option<Writers> {
 fn failure(error: ReportError) -> anyhow::Error {
     let text = error.to_string();
     match error {
-        ReportError::Unknown { .. } | ReportError::FilterNotTaken { .. } => {
+        ReportError::Unknown { .. } | ReportError::UnsupportedFilter { .. } => {
             Failure::Usage(text).into()
         }
-        ReportError::NotThere(_) | ReportError::Forbidden(_) | ReportError::Database(_) => {
+        ReportError::ViewMissing(_) | ReportError::Forbidden(_) | ReportError::Database(_) => {
             Failure::Database(format!("the report cannot be read: {text}")).into()
         }
         ReportError::Output(_) => error.into(),

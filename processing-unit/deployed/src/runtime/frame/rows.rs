@@ -59,7 +59,12 @@ impl Frame {
     }
 
     /// A row's value, migrated to its entity's shape. The stored row stays as it is, so a read never moves it within an index.
-    fn migrated_value(&self, draft: &Draft, row: RowRef<'_>, cost: &mut Cost) -> Result<Json, Stop> {
+    fn migrated_value(
+        &self,
+        draft: &Draft,
+        row: RowRef<'_>,
+        cost: &mut Cost,
+    ) -> Result<Json, Stop> {
         match &self.scope {
             Some(scope) if row.shape != draft.totals().shape => {
                 check_migration_fuel(cost)?;

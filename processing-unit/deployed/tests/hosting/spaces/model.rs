@@ -284,7 +284,7 @@ impl Model {
         grid.run_for(0);
         grid.check();
         let space =
-            Space::of_manifest(&grid.describe(SPACE).unwrap().active.unwrap().manifest).unwrap();
+            Space::from_manifest(&grid.describe(SPACE).unwrap().active.unwrap().manifest).unwrap();
         let changes = grid.changes.iter().filter_map(|change| {
             if let Change::Space(change) = change {
                 Some(change)

@@ -5,10 +5,10 @@ use app_rules::ticketing::waiting_room::{
 };
 use app_rules::{Command, EventId, Reply as UnitReply};
 use axum::http::Method;
+use gateway::auth::random_secret;
 use gateway::calls::Permission::{Buyer, Seller};
 use gateway::calls::{Call, CallContext, Operation};
 use gateway::convert::now;
-use gateway::people::random_secret;
 use gateway::protocol::message::Empty;
 use gateway::quotas::Quota;
 use gateway::{Detail, ErrorCode, Failure};

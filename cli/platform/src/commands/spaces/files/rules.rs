@@ -14,7 +14,7 @@ pub(crate) struct Rules {
 impl Rules {
     pub(crate) fn new(name: &str, definition: &Definition) -> anyhow::Result<Self> {
         let (release, manifest) = definition.prepare(name).map_err(Error::msg)?;
-        let space = Space::of_manifest(&release.manifest).map_err(Error::msg)?;
+        let space = Space::from_manifest(&release.manifest).map_err(Error::msg)?;
         Ok(Self { space, manifest })
     }
 

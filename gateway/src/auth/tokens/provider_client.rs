@@ -7,7 +7,7 @@ use axum::body::Bytes;
 use axum::http::{Request, StatusCode, Uri};
 use http_client::{BoundedClient, Limits};
 
-use crate::people::origin::is_loopback_host;
+use crate::auth::origin::is_loopback_host;
 
 const LIMITS: Limits = Limits {
     timeout: Duration::from_secs(5),

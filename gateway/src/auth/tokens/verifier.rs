@@ -19,11 +19,11 @@ use super::jwks::{KeySource, KeysError};
 use super::keys::NoKey;
 use super::own_key::{IdentityPublicKey, OWN_AUDIENCE, OWN_ISSUER};
 use super::verified::{TokenHash, Verified, VerifiedTokens};
+use crate::auth::caller::Caller;
+use crate::auth::profile_claims::{ProfileClaims, ProfileClaimsCache};
+use crate::auth::roles::{Role, Roles};
+use crate::auth::unit_roles::UnitRoleSets;
 use crate::failure::{Detail, Failure};
-use crate::people::caller::Caller;
-use crate::people::profile_claims::{ProfileClaims, ProfileClaimsCache};
-use crate::people::roles::{Role, Roles};
-use crate::people::unit_roles::UnitRoleSets;
 use crate::protocol::code::ErrorCode;
 
 const TOKEN_BYTES_MAX: usize = 16 << 10;

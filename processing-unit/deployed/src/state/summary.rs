@@ -146,7 +146,11 @@ impl UnitSummary {
         }
     }
 
-    pub(super) fn update_deleted_totals(&mut self, names: EntityName<'_>, totals: [Option<&Totals>; 2]) {
+    pub(super) fn update_deleted_totals(
+        &mut self,
+        names: EntityName<'_>,
+        totals: [Option<&Totals>; 2],
+    ) {
         let [before, after] = totals
             .map(|totals| totals.map_or((0, 0), |totals| (footprint(names, totals), totals.rows)));
         self.footprint = self.footprint + after.0 - before.0;

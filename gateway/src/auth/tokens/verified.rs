@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use ring::digest::{SHA256, digest};
 
+use crate::auth::caller::Caller;
+use crate::auth::profile_claims::ProfileClaims;
 use crate::cache::Cache;
-use crate::people::caller::Caller;
-use crate::people::profile_claims::ProfileClaims;
 
 /// Beyond either limit the least recently used tokens are dropped, and verified again on their next use.
 const TOKENS_MAX: usize = 50_000;

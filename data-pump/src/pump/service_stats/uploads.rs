@@ -162,7 +162,7 @@ pub(super) async fn write_spooled_hours(
     if damaged > 0 {
         tracing::warn!(path = %path.display(), lines = damaged, "skipped invalid lines of request statistics");
     }
-    spool_files::on_disk(path, spool_files::remove)
+    spool_files::blocking_io(path, spool_files::remove)
         .await
         .map_err(with_path)
 }
@@ -176,7 +176,7 @@ pub(in crate::pump) async fn store_uploads(
     let task = async {
         while let Some(upload) = uploads.recv().await {
             let unclaimed = match &tasks {
-                Some(tasks) => tasks.store_deposit(upload).await,
+                Some(tasks) => tasks.store_upload(upload).await,
                 None => Some(upload),
             };
             let Some(upload) = unclaimed else { continue };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::own_key::IdentityPublicKey;
 use super::verifier::TokenError;
-use crate::people::caller::Caller;
+use crate::auth::caller::Caller;
 
 #[derive(Debug, Default)]
 pub struct TokenIssuers {

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::people::roles::Roles;
+use crate::auth::roles::Roles;
 
 /// Length of a UUID with its hyphens.
 const UUID_BYTES: usize = 36;
@@ -96,7 +96,7 @@ impl Claims {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::people::roles::Role;
+    use crate::auth::roles::Role;
 
     fn claims(rest: &str) -> Claims {
         let text = format!(r#"{{"iss":"https://a","sub":"anna","iat":1,"exp":2{rest}}}"#);

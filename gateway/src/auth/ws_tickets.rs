@@ -126,7 +126,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::people::roles::Roles;
+    use crate::auth::roles::Roles;
 
     fn caller(number: u128) -> Caller {
         let user = UserId(Uuid::from_u128(number));
@@ -174,7 +174,11 @@ mod tests {
             .expect("room again");
         let store = tickets.store.lock();
         assert_eq!(
-            (store.unredeemed.len(), store.order.len(), store.count_by_user.len()),
+            (
+                store.unredeemed.len(),
+                store.order.len(),
+                store.count_by_user.len()
+            ),
             (1, 1, 1)
         );
     }

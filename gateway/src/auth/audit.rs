@@ -108,7 +108,7 @@ impl Audit {
     }
 
     /// Records a rejected admin request, given as method and path. `operator` is the token's owner, if the token is known.
-    pub(crate) fn refused_operator(
+    pub(crate) fn record_admin_rejection(
         &self,
         address: IpAddr,
         reason: &'static str,

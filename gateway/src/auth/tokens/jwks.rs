@@ -71,7 +71,10 @@ pub(crate) struct KeySource {
 
 impl KeySource {
     /// A source that fetches from the provider's URL.
-    pub(crate) fn url(url: &str, refresh_intervals: (Duration, Duration)) -> Result<Self, KeysError> {
+    pub(crate) fn url(
+        url: &str,
+        refresh_intervals: (Duration, Duration),
+    ) -> Result<Self, KeysError> {
         let (client, uri) = ProviderClient::new(url).map_err(|error| match error {
             ProviderUrlError::Insecure => KeysError::Insecure(url.to_owned()),
             ProviderUrlError::NoAuthorities(error) => KeysError::NoAuthorities(error),
@@ -81,14 +84,21 @@ impl KeySource {
     }
 
     /// From a file, which must be readable now.
-    pub(crate) fn file(path: PathBuf, refresh_intervals: (Duration, Duration)) -> Result<Self, KeysError> {
+    pub(crate) fn file(
+        path: PathBuf,
+        refresh_intervals: (Duration, Duration),
+    ) -> Result<Self, KeysError> {
         let unusable = |why: String| KeysError::File(format!("{}: {why}", path.display()));
         let text = std::fs::read(&path).map_err(|error| unusable(error.to_string()))?;
         let keys = KeySet::read(&text).map_err(|error| unusable(error.to_string()))?;
         if keys.len() == 0 {
             return Err(unusable("it has no key that can be used".to_owned()));
         }
-        Ok(Self::new(KeyLocation::File(path), Some(keys), refresh_intervals))
+        Ok(Self::new(
+            KeyLocation::File(path),
+            Some(keys),
+            refresh_intervals,
+        ))
     }
 
     fn new(

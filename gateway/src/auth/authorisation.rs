@@ -156,7 +156,11 @@ pub enum RoutePermission {
 
 /// Looks up a request's action by method and route pattern. Routes outside `/v1/` pass: probes and pages are public,
 /// and admin routes have their own guard.
-pub fn route_permission(method: &Method, pattern: &str, app_rules: &[RouteRule]) -> RoutePermission {
+pub fn route_permission(
+    method: &Method,
+    pattern: &str,
+    app_rules: &[RouteRule],
+) -> RoutePermission {
     if !pattern.starts_with("/v1/") {
         return RoutePermission::For(Action::SEE_PUBLIC);
     }
@@ -190,7 +194,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::people::roles::Roles;
+    use crate::auth::roles::Roles;
 
     fn with(roles: &[&str]) -> Caller {
         let roles = Roles::of(roles.iter().copied());

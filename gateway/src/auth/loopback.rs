@@ -58,7 +58,8 @@ pub(super) fn check(uri: &Uri, headers: &HeaderMap) -> Result<(), NotLocal> {
 /// Names that end with `.localhost` are never resolved by DNS (RFC 6761, section 6.3).
 fn is_local(authority: &str) -> bool {
     let host = host_of(authority);
-    let is_localhost_subdomain = host.len() > 10 && host.to_ascii_lowercase().ends_with(".localhost");
+    let is_localhost_subdomain =
+        host.len() > 10 && host.to_ascii_lowercase().ends_with(".localhost");
     is_loopback_host(host) || is_localhost_subdomain
 }
 
