@@ -68,12 +68,16 @@ impl Receiver {
         };
         let authority = parts.authority?;
         let host = authority.host().trim_matches(['[', ']']).to_owned();
-        let default = if is_https { 443 } else { 80 };
+        let port = match authority.as_str().strip_prefix(authority.host())? {
+            "" | ":" if is_https => 443,
+            "" | ":" => 80,
+            _ => authority.port_u16()?,
+        };
         let is_plain = !host.is_empty() && !authority.as_str().contains('@');
         is_plain.then(|| Self {
             is_https,
             host,
-            port: authority.port_u16().unwrap_or(default),
+            port,
             authority: authority.to_string(),
             path: parts
                 .path_and_query
@@ -153,6 +157,20 @@ impl AddressGuard {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_invalid_port_is_not_replaced_by_the_default() {
+        let urls = [
+            "https://a.test",
+            "http://[::1]/",
+            "http://[::1]:81/",
+            "https://a.test:99999/",
+        ];
+        assert_eq!(
+            urls.map(|url| Some(Receiver::parse(url)?.port)),
+            [Some(443), Some(80), Some(81), None]
+        );
+    }
 
     #[test]
     fn only_places_on_the_public_internet_are_public() {
