@@ -189,9 +189,10 @@ class Cluster:
             return False
         return sum(map(len, led.values())) == self.partitions
 
-    async def findings(self, node: int) -> list[str]:
-        """The codes that `grid doctor` reports at a node."""
-        command = [str(self.binaries[node]), "--data-dir=.", f"--url={self.gateways[node].url}", "doctor", "--json"]
+    async def findings(self, *nodes: int) -> list[str]:
+        """The codes that `grid doctor` reports with these nodes' gateways."""
+        urls = ",".join(self.gateways[node].url for node in nodes)
+        command = [str(self.binaries[nodes[0]]), "--data-dir=.", f"--url={urls}", "doctor", "--json"]
         done = await asyncio.to_thread(
             lambda: subprocess.run(
                 [*command, "--admin-token-file=admin.token"],

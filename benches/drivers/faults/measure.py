@@ -74,7 +74,7 @@ async def run_row(cluster: Cluster, row: Row, limits: Limits, result: Result) ->
             service = await observe(trial, probes, row.is_outage)
             result.problems += service.problems
             trial.elections = await terms() - terms_before
-            trial.findings = await wait_for("the doctor", partial(cluster.findings, OBSERVER))
+            trial.findings = await wait_for("the doctor", partial(cluster.findings, *NODES))
         say(f"  {clock(monotonic())} recovering, and reading {len(load.writes):,} writes back")
         for link in cluster.links.values():
             link.restore()
