@@ -218,9 +218,8 @@ impl Plan {
         let (partitions, clients, safety_ms) = match scenario {
             Scenario::FailedSyncs => (self.partitions, self.clients, self.safety_ms),
             Scenario::Overload | Scenario::IsolatedLeader => (1, CROWDED_CLIENTS, CROWDED_MS),
-            Scenario::OldDisk | Scenario::WipedFounder => {
-                (self.partitions, self.clients, SCENARIO_MS)
-            }
+            Scenario::WipedFounder => (1, CROWDED_CLIENTS, SCENARIO_MS),
+            Scenario::OldDisk => (self.partitions, self.clients, SCENARIO_MS),
         };
         Self {
             scenario: Some(scenario),

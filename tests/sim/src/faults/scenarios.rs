@@ -2,6 +2,7 @@
 //! faults.
 
 use grid::simulation::{self, CrashLoss, DiskFaults};
+use grid_core::PartitionId;
 
 use super::{FaultKind, Faults};
 use crate::cluster::Cluster;
@@ -19,6 +20,8 @@ const MISSED_MS: u64 = 1_500;
 const OUTAGE_MS: u64 = 5_000;
 /// The latency to the node that receives the whole log.
 const SLOW_MS: u64 = 120;
+/// More than a link's first window, so that the entries of the founder's time as the sole voter take several round trips.
+const FOUNDER_LOG_BYTES: u64 = 200 << 10;
 /// A sync that outlasts one attempt of the router, but not the request.
 const STALLED_SYNC_MS: u64 = 4_000;
 /// A sync that keeps entries replicated but uncommitted most of the time.
@@ -165,10 +168,12 @@ impl Faults {
         Some(MISSED_MS)
     }
 
-    /// A grid founded by one node grows to three, and then the founder loses its disk.
+    /// A grid founded by one node grows to three, and then the founder loses its disk. It is cut off when it has only the
+    /// beginning of the log, in which it is the sole voter.
     fn wiped_founder(&mut self, cluster: &mut Cluster<'_>, step: u32, now_ms: u64) -> Option<u64> {
+        let log_bytes = cluster.client(1)?.log_bytes_after(PartitionId(0), 0);
         match step {
-            0 => {
+            0 if log_bytes > FOUNDER_LOG_BYTES => {
                 cluster.add(2);
                 cluster.add(3);
                 Some(RESTART_MS)
@@ -182,6 +187,10 @@ impl Faults {
                     cluster.delay(1, other, Some(slow));
                     self.heal_at(FaultKind::Slow(1, other), now_ms + OUTAGE_MS);
                 }
+                Some(RESTART_MS)
+            }
+            2 if log_bytes > 0 => {
+                self.freeze_until(cluster, 1, now_ms + RECOVERY_MS);
                 Some(u64::MAX / 2)
             }
             _ => None,
