@@ -24,6 +24,10 @@ use crate::service::wire::{
 };
 use crate::transport::Lane;
 
+/// The limit of a replay from a peer while the local replica catches up. A replay has the changes of all keys, so a long one would
+/// send that replica's backlog a second time.
+const CATCH_UP_REPLAY_BYTES_MAX: usize = 256 << 10;
+
 /// A query's answer.
 #[derive(Clone, Debug)]
 pub struct Answered<A> {
@@ -228,9 +232,9 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         Feed::of(
             match router.nearest(partition, &[]) == Ok(Some(router.grid_view.node)) {
                 true => router.follow_at(partition, Some(from), reach.into()),
-                // The local replica is catching up. A replay has the changes of all keys, and would send its backlog a second time.
-                false if hears_leader() => Reader::unavailable(partition, Some(from)),
-                false => router.follow_remote(SERVICE_REPLAY, partition, Some(from), reach.into()),
+                false => router
+                    .follow_remote(SERVICE_REPLAY, partition, Some(from), reach.into())
+                    .limited_to(hears_leader().then_some(CATCH_UP_REPLAY_BYTES_MAX)),
             },
         )
     }

@@ -230,6 +230,8 @@ pub(crate) struct Reader {
     is_cursor_unknown: bool,
     /// Set for a reader that stops when its source is stale.
     next_check: Option<Instant>,
+    /// See [`Self::limited_to`].
+    remote_bytes_left: Option<usize>,
 }
 
 impl Reader {
@@ -248,6 +250,7 @@ impl Reader {
             cursor,
             is_cursor_unknown: false,
             next_check: None,
+            remote_bytes_left: None,
         }
     }
 
@@ -267,6 +270,7 @@ impl Reader {
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             is_cursor_unknown: from.is_none(),
             next_check: None,
+            remote_bytes_left: None,
         }
     }
 
@@ -277,7 +281,14 @@ impl Reader {
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             is_cursor_unknown: from.is_none(),
             next_check: None,
+            remote_bytes_left: None,
         }
+    }
+
+    /// Makes a replay fail with [`FeedError::Stopped`] once a peer has sent more than `bytes_max`.
+    pub(crate) fn limited_to(mut self, bytes_max: Option<usize>) -> Self {
+        self.remote_bytes_left = bytes_max;
+        self
     }
 
     /// Makes reads fail with [`FeedError::Stopped`] once the local replica is stale, or the remote node does not answer. That node
@@ -333,7 +344,11 @@ impl Reader {
                     return Err(FeedError::Stopped);
                 }
             }
-            self.origin.next(after).await
+            let slice = self.origin.next(after).await?;
+            if let (Slice::Remote(message), Some(left)) = (&slice, &mut self.remote_bytes_left) {
+                *left = left.checked_sub(message.len()).ok_or(FeedError::Stopped)?;
+            }
+            Ok(slice)
         })
     }
 }
