@@ -51,8 +51,6 @@ struct Digest {
     digest: Option<String>,
 }
 
-const UNREACHABLE: &str = "not all reachable";
-
 impl Digests {
     /// Whether every replica answered with the same applied index.
     fn is_at_same_index(&self) -> bool {
@@ -61,13 +59,27 @@ impl Digests {
         first.is_some() && indexes.all(|index| index == first)
     }
 
+    /// Whether a replica did not answer, and the others show no difference.
+    fn is_incomplete(&self) -> bool {
+        self.agree && self.replicas.iter().any(|replica| replica.digest.is_none())
+    }
+
+    fn difference(&self) -> Option<String> {
+        let is_equal = self.agree && self.is_at_same_index();
+        (!is_equal).then(|| {
+            format!(
+                "partition {}: the replicas are {}",
+                self.partition,
+                self.verdict()
+            )
+        })
+    }
+
     fn verdict(&self) -> &'static str {
         match (self.agree, self.is_at_same_index()) {
             (false, _) => "DIFFER",
             (true, true) => "equal",
-            (true, false) if self.replicas.iter().any(|replica| replica.digest.is_none()) => {
-                UNREACHABLE
-            }
+            (true, false) if self.is_incomplete() => "not all reachable",
             (true, false) => "at different indexes",
         }
     }
@@ -91,17 +103,7 @@ pub(crate) async fn run(build: Build, context: &Context, args: VerifyArgs) -> an
     let mut deadline = Instant::now() + Duration::from_secs(args.timeout);
     let cluster = ClusterStatus::fetch(&api).await?;
     let replicas = compare_replicas(context, &api, cluster.partitions(), &mut deadline).await?;
-    let mut differences: Vec<String> = replicas
-        .iter()
-        .filter(|digests| digests.verdict() != "equal")
-        .map(|digests| {
-            format!(
-                "partition {}: the replicas are {}",
-                digests.partition,
-                digests.verdict()
-            )
-        })
-        .collect();
+    let mut differences: Vec<String> = replicas.iter().filter_map(Digests::difference).collect();
     let url = match args.no_database {
         true => None,
         false => context.database_url(args.database_url.as_deref())?,
@@ -214,7 +216,12 @@ fn text(verdict: &Verdict) -> String {
     if let Some(sums) = &verdict.money {
         text.push_str(&sums.text);
     }
-    let is_unchecked = |difference: &String| difference.ends_with(UNREACHABLE);
+    let incomplete = verdict
+        .replicas
+        .iter()
+        .filter(|digests| digests.is_incomplete());
+    let unchecked: Vec<String> = incomplete.filter_map(Digests::difference).collect();
+    let is_unchecked = |difference: &String| unchecked.contains(difference);
     for difference in &verdict.differences {
         let label = if is_unchecked(difference) {
             "NOT COMPARED"
