@@ -311,6 +311,32 @@ fn a_dependency_with_a_known_fault_is_found() {
 }
 
 #[test]
+fn the_clients_agree_on_which_rejections_leave_an_outcome_unknown() {
+    let codes = |file: &str, start: &str| -> BTreeSet<String> {
+        let text = std::fs::read_to_string(root().join("client").join(file)).expect(file);
+        let (_, list) = text.split_once(start).expect(start);
+        let (list, _) = list.split_once([']', ')']).expect("the list ends");
+        list.split('"')
+            .skip(1)
+            .step_by(2)
+            .map(str::to_owned)
+            .collect()
+    };
+    let rust = codes("src/recorded.rs", "] = [");
+    assert!(rust.contains("unavailable"));
+    assert_eq!(
+        codes("python/spacegrid/_doubt.py", "INCONCLUSIVE = ("),
+        rust
+    );
+    let mut javascript = codes("npm/spacegrid.js", "INCONCLUSIVE = new Set([");
+    javascript.extend(codes("npm/spacegrid.js", "RETRYABLE = new Set(["));
+    for raised_by_the_client in ["aborted", "deadline_exceeded", "too_many_requests"] {
+        javascript.remove(raised_by_the_client);
+    }
+    assert_eq!(javascript, rust);
+}
+
+#[test]
 fn openraft_is_named_in_one_folder_only() {
     let raft = root().join("grid/src/raft");
     // The async runtime counts as part of the platform.

@@ -197,7 +197,7 @@ export function errorOf(code, message, more) {
 /** These errors may come without a record under the idempotency key, so they say nothing about other attempts. */
 const INCONCLUSIVE = new Set([
   ...RETRYABLE, "aborted", "bad_request", "entity_suspended", "forbidden", "index_needed", "internal", "membership_refused", "memory_full",
-  "message_too_large", "not_found", "quota_exceeded", "slow_down", "unauthenticated", "waiting_room_required",
+  "message_too_large", "not_found", "quota_exceeded", "slow_down", "unauthenticated", "waiting_room_required", "wrong_gateway",
 ]);
 
 /** Whether an attempt of a command may have been applied. Every retry loop reports its last error through it. */

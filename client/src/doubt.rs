@@ -3,26 +3,7 @@
 use serde_json::Value;
 
 use crate::error::Error;
-
-/// These rejections may come without a record under the idempotency key, so they say nothing about other attempts.
-const INCONCLUSIVE: [&str; 16] = [
-    "bad_request",
-    "entity_suspended",
-    "forbidden",
-    "index_needed",
-    "internal",
-    "membership_refused",
-    "memory_full",
-    "message_too_large",
-    "not_found",
-    "overloaded",
-    "quota_exceeded",
-    "rate_limited",
-    "slow_down",
-    "unauthenticated",
-    "unavailable",
-    "waiting_room_required",
-];
+use crate::recorded::is_recorded;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Doubt {
@@ -37,10 +18,9 @@ impl Doubt {
 
     /// Only a rejection that is recorded under the key ends the doubt, because an earlier attempt may still arrive.
     pub(crate) fn observe(&mut self, code: &str, detail: &Value) {
-        let is_missing_entry = code == "not_found" && detail["reason"] == "entry";
         if detail["outcome"] == "unknown" {
             self.raise();
-        } else if is_missing_entry || !INCONCLUSIVE.contains(&code) {
+        } else if is_recorded(code, detail) {
             self.is_raised = false;
         }
     }

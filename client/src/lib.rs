@@ -72,6 +72,7 @@ mod gateways;
 mod identity;
 mod message;
 mod numbers;
+mod recorded;
 mod shared;
 mod socket;
 pub mod spaces;

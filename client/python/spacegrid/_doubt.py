@@ -20,6 +20,7 @@ INCONCLUSIVE = (
     "unauthenticated",
     "unavailable",
     "waiting_room_required",
+    "wrong_gateway",
 )
 
 

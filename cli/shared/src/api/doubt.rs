@@ -2,33 +2,18 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use serde_json::Value;
+
 use crate::failure::Failure;
 
-/// Errors that the grid does not record under the idempotency key, so that they say nothing about other attempts.
-const UNRECORDED_CODES: [&str; 16] = [
-    "bad_request",
-    "entity_suspended",
-    "forbidden",
-    "index_needed",
-    "internal",
-    "membership_refused",
-    "memory_full",
-    "message_too_large",
-    "overloaded",
-    "quota_exceeded",
-    "rate_limited",
-    "slow_down",
-    "unauthenticated",
-    "unavailable",
-    "waiting_room_required",
-    "wrong_gateway",
-];
+#[path = "../../../../client/src/recorded.rs"]
+mod recorded;
 
-/// Whether an error with this code is the reply to every attempt with the same idempotency key.
+/// Whether this error is the reply to every attempt with the same idempotency key.
 #[must_use]
-pub fn is_recorded(code: &str) -> bool {
+pub fn is_recorded(code: &str, detail: &Value) -> bool {
     // A proxy's response has only its HTTP status as a code.
-    !UNRECORDED_CODES.contains(&code) && code.parse::<u16>().is_err()
+    recorded::is_recorded(code, detail) && code.parse::<u16>().is_err()
 }
 
 /// Whether some attempt of one write may have been applied.
@@ -51,7 +36,7 @@ impl Doubt {
     #[must_use]
     pub fn resolve(&self, error: anyhow::Error, key: Option<&str>) -> anyhow::Error {
         let is_true = match error.downcast_ref() {
-            Some(Failure::Refused { code, .. }) => key.is_some() && is_recorded(code),
+            Some(Failure::Refused { code, .. }) => key.is_some() && is_recorded(code, &Value::Null),
             other => other.is_some_and(Failure::is_outcome_unknown),
         };
         if is_true || !self.is_raised() {

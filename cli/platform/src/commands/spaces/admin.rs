@@ -78,8 +78,9 @@ fn is_unknown(result: &serde_json::Value) -> bool {
 
 /// How much a result says about all attempts of its operation. A retry's result replaces only one that says no more.
 fn significance(result: &serde_json::Value) -> u8 {
-    match result["error"]["code"].as_str() {
-        Some(code) if !is_recorded(code) => u8::from(is_unknown(result)),
+    let error = &result["error"];
+    match error["code"].as_str() {
+        Some(code) if !is_recorded(code, &error["detail"]) => u8::from(is_unknown(result)),
         _ => 2,
     }
 }
@@ -169,5 +170,10 @@ mod tests {
             vec![done(), unknown(), unknown(), overloaded()],
         );
         assert_eq!(latest, [done(), unknown(), done(), unknown()]);
+
+        let missing = |what| json!({"error": {"code": "not_found", "detail": {"reason": what}}});
+        let mut latest = [missing("space"), missing("entry")];
+        super::merge(&mut latest, vec![unknown(), unknown()]);
+        assert_eq!(latest, [unknown(), missing("entry")]);
     }
 }
