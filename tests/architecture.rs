@@ -313,7 +313,7 @@ fn a_dependency_with_a_known_fault_is_found() {
 #[test]
 fn the_clients_agree_on_which_rejections_leave_an_outcome_unknown() {
     let codes = |file: &str, start: &str| -> BTreeSet<String> {
-        let text = std::fs::read_to_string(root().join("client").join(file)).expect(file);
+        let text = fs::read_to_string(root().join("client").join(file)).expect(file);
         let (_, list) = text.split_once(start).expect(start);
         let (list, _) = list.split_once([']', ')']).expect("the list ends");
         list.split('"')
@@ -334,6 +334,28 @@ fn the_clients_agree_on_which_rejections_leave_an_outcome_unknown() {
         javascript.remove(raised_by_the_client);
     }
     assert_eq!(javascript, rust);
+}
+
+/// A grid that has reached a level would switch on a later feature of the same number, before all its nodes know that feature.
+#[test]
+fn a_new_feature_level_has_a_number_of_its_own() {
+    const LAST_LEVEL_OF_BOTH: u16 = 30;
+    let mut levels: Vec<u16> = Vec::new();
+    for folder in ["processing-unit", "apps/rules"] {
+        let text =
+            fs::read_to_string(root().join(folder).join("src/feature_level.rs")).expect(folder);
+        let named = text.lines().filter(|line| !line.contains("LEVEL_NEWEST"));
+        levels.extend(named.filter_map(|line| {
+            line.split_once(": u16 = ")?
+                .1
+                .strip_suffix(';')?
+                .parse::<u16>()
+                .ok()
+        }));
+    }
+    levels.sort_unstable();
+    levels.dedup_by(|level, previous| level == previous && *level <= LAST_LEVEL_OF_BOTH);
+    assert_eq!(levels, Vec::from_iter(2..=app_rules::LEVEL_NEWEST));
 }
 
 #[test]

@@ -1,69 +1,28 @@
-//! Feature levels. Each level adds behaviour, and entries of an older level are applied as they were then (see
+//! The platform's feature levels. Each level adds behaviour, and entries of an older level are applied as they were then (see
 //! `grid_core::Space::RULES`).
 //!
-//! Level 1 has auctions and the box office. No older log or snapshot contains data of a later level, so stored data keeps
-//! its meaning, and a build never meets data of a level that it does not know.
+//! A grid has one level, so the platform and the applications number theirs in one sequence: a new level takes the number after
+//! the highest of either. No older log or snapshot contains data of a later level, so stored data keeps its meaning, and a build
+//! never meets data of a level that it does not know.
 
-/// Waiting rooms: holding seats of an event that has one needs a pass.
-pub const LEVEL_WAITING_ROOM: u16 = 2;
-/// An auction may have an estimate.
-pub const LEVEL_ESTIMATE: u16 = 3;
-/// A waiting room makes up for lost time over several batches, not in one.
-pub const LEVEL_PACED_ADMISSION: u16 = 4;
-/// Confirming a hold twice returns the same tickets, and shops confirm payments.
-pub const LEVEL_IDEMPOTENT_CONFIRM: u16 = 5;
-/// Wallets, exchange rates, cross-partition messages and the outbox.
-pub const LEVEL_DOMAINS: u16 = 6;
-/// Tickets are paid for, returned, transferred and checked in, and users have profiles.
-pub const LEVEL_ORDERS: u16 = 7;
-/// Late payments, refunds and disputes are tracked until they are final, and wallets pay for seats.
-pub const LEVEL_PAYMENT_TRACKING: u16 = 8;
-/// Tickets reach unconfirmed email addresses, links in emails can be revoked, halls have time zones, saved passes follow
-/// a rescheduled event, and a check-in can be undone.
-pub const LEVEL_TICKET_DELIVERY: u16 = 9;
-/// Support desks, with outgoing webhooks.
-pub const LEVEL_DESK: u16 = 10;
-/// A lot has details that are stored by name.
-pub const LEVEL_LOT_DETAILS: u16 = 11;
-/// Events and auctions that have ended can be archived and brought back.
-pub const LEVEL_ARCHIVING: u16 = 12;
-/// Accounts, gifts and notifications.
-pub const LEVEL_ACCOUNTS: u16 = 13;
-/// Sales with lots, their invoices, and reputations.
-pub const LEVEL_SALEROOM: u16 = 14;
-/// Halls have aisles, standing places and tables; events are edited while they sell, and their sale ends; best available
-/// prefers the front rows.
-pub const LEVEL_HALLS: u16 = 15;
+/// Idempotency keys are derived with the secret of the grid, and bound to their user.
+pub const LEVEL_KEYS_PER_USER: u16 = 5;
 /// Entities have byte budgets, commands have work budgets, and the replica count can be changed.
 pub const LEVEL_BUDGETS: u16 = 16;
-/// Ownership needs the role, staff and bidders of one sale exclude each other, and accounts have a second factor and consent.
-pub const LEVEL_ACCESS_CONTROL: u16 = 17;
 /// Users deploy their own processing units.
 pub const LEVEL_UNITS: u16 = 18;
-/// An order keeps its terms, an event's deadlines move with its date, and a ticket's current holder is notified.
-pub const LEVEL_ORDER_TERMS: u16 = 19;
-/// Sales with lots have consignors, recorded payments, separate tax rates and corrections.
-pub const LEVEL_CONSIGNMENT: u16 = 20;
-/// A clerk conducts live lots in rings.
-pub const LEVEL_LIVE_SALES: u16 = 21;
 /// The cluster map has a placement policy, and nodes serve filtered feeds, batched queries and traced commands.
 pub const LEVEL_PLACEMENT_POLICY: u16 = 22;
-/// Sales with lots and closed support requests can be archived, and one command counts and sends a login code.
-pub const LEVEL_SALE_ARCHIVING: u16 = 23;
-/// A bid on a lot has a compact encoding, and repeated outbid notifications for a lot are merged.
-pub const LEVEL_COMPACT_BIDS: u16 = 24;
 /// The memory guard, resuming skipped work, and the containment of failures within deployed units.
 pub const LEVEL_FAULT_ISOLATION: u16 = 25;
-/// Notifications wait for room in the outbox, manual bookings can be reversed, and live sales can be repaired.
-pub const LEVEL_REPAIRS: u16 = 26;
+/// Each class of outbox jobs may fill its own share of the outbox.
+pub const LEVEL_OUTBOX_SHARES: u16 = 26;
 /// The meta group stores named operators, and nodes take scheduled backups.
 pub const LEVEL_OPERATORS: u16 = 27;
 /// Deployed units have large entities, operators' limits, and module interface 2 with indexes, groups and requests.
 pub const LEVEL_LARGE_UNITS: u16 = 28;
 /// Spaces store entries without a module.
 pub const LEVEL_SPACES: u16 = 29;
-/// When the provider's share of an order is reversed outside the grid, the wallet's share is refunded too.
-pub const LEVEL_SPLIT_PAYMENT_REVERSAL: u16 = 30;
 
-/// The newest level that this build knows.
-pub const LEVEL_NEWEST: u16 = LEVEL_SPLIT_PAYMENT_REVERSAL;
+/// The newest level of a grid without applications. Released grids of that kind are at level 30.
+pub const LEVEL_NEWEST: u16 = 30;

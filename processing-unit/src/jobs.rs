@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::common::named::{from_bytes, to_bytes};
-use crate::feature_level::LEVEL_REPAIRS;
+use crate::feature_level::LEVEL_OUTBOX_SHARES;
 
 /// Decodes a job's result. `None` if an operator abandoned the job, or the result is unreadable.
 pub fn decode_result<T: DeserializeOwned>(result: Option<&[u8]>) -> Option<T> {
@@ -42,7 +42,7 @@ pub enum JobClass {
 impl JobClass {
     pub fn has_room<C>(self, context: &ApplyContext<'_, C>) -> bool {
         let eighths_left_free = match self {
-            _ if context.feature_level() < LEVEL_REPAIRS => 4,
+            _ if context.feature_level() < LEVEL_OUTBOX_SHARES => 4,
             Self::Optional => 2,
             Self::Notification => 3,
             Self::BulkNotification => 4,

@@ -29,6 +29,7 @@
 //! The crate reads no clock, draws no random numbers, and uses no network, files or SQL. Time and entropy come with the log
 //! entry, and the crate's dependencies exclude the rest.
 
+mod feature_level;
 pub mod ids;
 mod messages;
 mod table;
@@ -55,7 +56,7 @@ pub use ids::{AuctionId, BidId, EventId, HoldId, ItemId, TicketId, UserId};
 pub use messages::Change;
 pub use moment::Moment;
 pub use money::{Currency, Money};
-use processing_unit::{domain, feature_level, moment};
+use processing_unit::{domain, moment};
 pub use processing_unit::{money, suspension, units};
 pub use unit::{
     Answer, Command, CompactBid, CompactBidReply, Prepare, Query, Reply, Unit, UnitView, WithApps,

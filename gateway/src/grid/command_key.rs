@@ -8,7 +8,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use grid_core::{IdempotencyKey, KeySecret};
-use processing_unit::{LEVEL_IDEMPOTENT_CONFIRM, UserId};
+use processing_unit::{LEVEL_KEYS_PER_USER, UserId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::failure::Failure;
@@ -89,7 +89,7 @@ impl CommandKeys {
         key: Option<&str>,
     ) -> Result<CommandKey, Failure> {
         key.map_or(Ok(()), check_key)?;
-        let is_bound = feature_level >= LEVEL_IDEMPOTENT_CONFIRM;
+        let is_bound = feature_level >= LEVEL_KEYS_PER_USER;
         let key = match key {
             None => {
                 let number = self.counter.fetch_add(1, Ordering::Relaxed);
@@ -119,7 +119,7 @@ mod tests {
     fn a_clients_key_is_the_same_at_every_gateway_and_differs_between_callers() {
         let [ann, bob] = [1, 2].map(|number| UserId(Uuid::from_u128(number)));
         let make =
-            |keys: &CommandKeys, user| keys.make(LEVEL_IDEMPOTENT_CONFIRM, user, Some("order-17"));
+            |keys: &CommandKeys, user| keys.make(LEVEL_KEYS_PER_USER, user, Some("order-17"));
         let key = make(&keys(7), ann);
         assert_eq!(key, make(&keys(7), ann));
         assert_ne!(key, make(&keys(7), bob));
@@ -140,7 +140,7 @@ mod tests {
         let ann = UserId(Uuid::from_u128(1));
         let (one, other) = (keys(7), keys(7));
         let fresh = |keys: &CommandKeys| {
-            keys.make(LEVEL_IDEMPOTENT_CONFIRM, ann, None)
+            keys.make(LEVEL_KEYS_PER_USER, ann, None)
                 .expect("none given")
                 .key
         };
@@ -152,7 +152,7 @@ mod tests {
     #[test]
     fn during_an_upgrade_keys_match_those_of_older_gateways() {
         let ann = UserId(Uuid::from_u128(1));
-        let made = keys(7).make(LEVEL_IDEMPOTENT_CONFIRM - 1, ann, Some("order-17"));
+        let made = keys(7).make(LEVEL_KEYS_PER_USER - 1, ann, Some("order-17"));
         let made = made.expect("fit");
         assert_eq!(made.key, IdempotencyKey::derive(ann.0, b"order-17"));
         assert_eq!(made.caller, None);
