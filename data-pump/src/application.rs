@@ -44,7 +44,7 @@ pub struct Schema {
 }
 
 /// Maps a space to SQL. Methods may panic on the changes and states of another space.
-pub trait Application: Debug + Send + Sync {
+pub trait SqlApplication: Debug + Send + Sync {
     fn kind(&self) -> &'static dyn UnitKind;
 
     /// The value of `cluster.apps` in the grids that run this space.

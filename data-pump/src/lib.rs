@@ -6,7 +6,7 @@
 //!                            └◄── reopen at the checkpoint ◄─────── any outcome but a clean commit
 //! ```
 //!
-//! [`pump`] is the engine, and an [`Application`] maps changes to rows. [`database`] connects to a server or
+//! [`pump`] is the engine, and an [`SqlApplication`] maps changes to rows. [`database`] connects to a server or
 //! starts one.
 //!
 //! Invariants:
@@ -45,7 +45,7 @@ mod unit_views;
 mod varint;
 pub mod verify;
 
-pub use application::{Application, Schema, SqlFile};
+pub use application::{Schema, SqlApplication, SqlFile};
 
 /// For tests that write an application's changes without a grid.
 #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! The [`Application`] of a grid without applications: changes, and the records of deployed units.
+//! The [`SqlApplication`] of a grid without applications: changes, and the records of deployed units.
 
 use futures_util::future::BoxFuture;
 use grid_core::{Partition, Slot, codec};
@@ -11,7 +11,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use sqlx::PgConnection;
 use uuid::Uuid;
 
-use crate::application::{Application, Schema};
+use crate::application::{Schema, SqlApplication};
 use crate::columns::log_index;
 use crate::projections::changes::{self, ChangeRow};
 use crate::projections::records::{self, RecordRow, RecordRows};
@@ -22,7 +22,7 @@ use crate::sql_files;
 
 const REVERT_ROWS_MAX: usize = 500;
 
-impl Application for NoApps {
+impl SqlApplication for NoApps {
     fn kind(&self) -> &'static dyn UnitKind {
         &Self
     }

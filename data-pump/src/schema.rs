@@ -13,7 +13,7 @@ mod tests;
 use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
 
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::database::{
     DatabaseError, ErrorAction, SERVER_MAJOR_MIN, classify, connect_as, execute, explain, has_table,
 };
@@ -72,7 +72,7 @@ impl SchemaError {
 /// See [`SchemaError`]. No step is left half applied. Close the connection after an error: it may hold the migration lock.
 #[async_recursion]
 pub async fn migrate(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     connection: &mut PgConnection,
 ) -> Result<RoleState, SchemaError> {
     let version: String = sqlx::query_scalar("SHOW server_version")
@@ -122,7 +122,7 @@ async fn read_has_apps(connection: &mut PgConnection) -> Result<Option<bool>, sq
 
 /// Whether all migrations are applied. This is true at nearly every start, and then no lock is needed.
 async fn has_all_migrations(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     connection: &mut PgConnection,
 ) -> Result<bool, sqlx::Error> {
     if !has_table(connection, "_sqlx_migrations").await? {
@@ -142,7 +142,7 @@ async fn has_all_migrations(
 }
 
 async fn run_migrations(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     connection: &mut PgConnection,
 ) -> Result<(), SchemaError> {
     let (statement_timeout, lock_timeout): (String, String) = sqlx::query_as(
@@ -183,7 +183,7 @@ async fn run_migrations(
 }
 
 async fn create_views(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     connection: &mut PgConnection,
 ) -> Result<RoleState, sqlx::Error> {
     let has_role = ensure_role(connection).await?;

@@ -31,7 +31,7 @@ use crate::shared::Shared;
 use crate::topics::source::TopicSource;
 
 /// Creates the application's part of one gateway: [`crate::no_apps()`], or an application's own function.
-pub type ApplicationFactory = fn(&Setup<'_>) -> Result<Box<dyn Application>, GatewayError>;
+pub type ApplicationFactory = fn(&Setup<'_>) -> Result<Box<dyn ApiApplication>, GatewayError>;
 
 pub struct Setup<'a> {
     pub settings: &'a GatewaySettings,
@@ -42,7 +42,7 @@ pub struct Setup<'a> {
 }
 
 /// The defaults suit a gateway without applications.
-pub trait Application: Debug + Send + Sync {
+pub trait ApiApplication: Debug + Send + Sync {
     /// The state of type `wanted`, for [`Shared::app_state`].
     fn state(&self, _wanted: TypeId) -> &dyn Any {
         &()

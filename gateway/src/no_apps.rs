@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use crate::admin::records::platform_records_route;
 use crate::admin::table::AdminRoutes;
-use crate::application::{Application, JsonResult, Setup};
+use crate::application::{ApiApplication, JsonResult, Setup};
 use crate::calls::CallTable;
 use crate::connection::http::ok;
 use crate::error::GatewayError;
@@ -27,14 +27,14 @@ pub static PLATFORM_CALLS: LazyLock<CallTable> = LazyLock::new(|| {
 });
 
 /// The [`ApplicationFactory`](crate::ApplicationFactory) of the platform alone.
-pub fn no_apps(setup: &Setup<'_>) -> Result<Box<dyn Application>, GatewayError> {
+pub fn no_apps(setup: &Setup<'_>) -> Result<Box<dyn ApiApplication>, GatewayError> {
     Ok(Box::new(PlatformOnly(platform_pages(setup.web_files))))
 }
 
 #[derive(Debug)]
 struct PlatformOnly(Router<Arc<Shared>>);
 
-impl Application for PlatformOnly {
+impl ApiApplication for PlatformOnly {
     fn calls(&self) -> &'static CallTable {
         &PLATFORM_CALLS
     }

@@ -11,7 +11,7 @@ use processing_unit::{Platform, UnitKind};
 use crate::admin::AdminAccess;
 use crate::admin::job_progress::JobProgressSource;
 use crate::admin::token::AdminToken;
-use crate::application::Application;
+use crate::application::ApiApplication;
 use crate::auth::Identity;
 use crate::body_budget::BodyBudget;
 use crate::calls::CallTable;
@@ -34,7 +34,7 @@ pub(crate) type SharedState = State<Arc<Shared>>;
 /// One instance per gateway, behind an `Arc`.
 #[derive(Debug)]
 pub struct Shared {
-    pub(crate) app: Box<dyn Application>,
+    pub(crate) app: Box<dyn ApiApplication>,
     pub(crate) kind: &'static dyn UnitKind,
     pub(crate) calls: &'static CallTable,
     pub(crate) web_files: WebFiles,

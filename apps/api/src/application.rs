@@ -13,7 +13,7 @@ use app_rules::UserId;
 use axum::Router;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use gateway::application::{Application, JsonResult, Setup};
+use gateway::application::{ApiApplication, JsonResult, Setup};
 use gateway::auth::Caller;
 use gateway::auth::authorisation::{Action, RouteRule};
 use gateway::auth::login::Login;
@@ -40,7 +40,7 @@ use crate::routes::{ROUTE_RULES, client_routes, route_cost};
 use crate::state::AppState;
 
 /// The applications' [`gateway::ApplicationFactory`]. Fails if the settings for tickets or wallet passes are unusable.
-pub fn application(setup: &Setup<'_>) -> Result<Box<dyn Application>, GatewayError> {
+pub fn application(setup: &Setup<'_>) -> Result<Box<dyn ApiApplication>, GatewayError> {
     let settings = setup.settings;
     let login = Login::new(setup.mode, &settings.identity, false);
     Ok(Box::new(Apps {
@@ -63,7 +63,7 @@ struct Apps {
     pages: Arc<Pages>,
 }
 
-impl Application for Apps {
+impl ApiApplication for Apps {
     fn state(&self, wanted: TypeId) -> &dyn Any {
         match wanted == TypeId::of::<CoreState>() {
             true => &self.core,

@@ -1,7 +1,7 @@
 //! Tests the charts of the applications' reports.
 
 use cli_platform::chart::{BARS_MAX, ChartError, svg};
-use data_pump::Application as _;
+use data_pump::SqlApplication as _;
 use data_pump::reports::{ColumnKind, Report, ReportColumn, ReportTable};
 
 /// Builds a table of text columns; an empty field is NULL.

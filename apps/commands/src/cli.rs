@@ -148,7 +148,7 @@ async fn dispatch(context: &Context, command: Command) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use cli_platform::application::Application;
+    use cli_platform::application::CliApplication;
     use cli_platform::cli::definition;
     use cli_platform::help::with_groups;
     use processing_unit::NoApps;
@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn each_command_is_in_one_group_and_fits_on_a_line() {
-        for apps in [&Apps as &dyn Application, &NoApps] {
+        for apps in [&Apps as &dyn CliApplication, &NoApps] {
             let plain = definition(apps).render_help().to_string();
             let grouped = with_groups(definition(apps)).render_help().to_string();
             assert_eq!(listed_commands(&grouped), listed_commands(&plain));

@@ -24,7 +24,7 @@ mod video;
 use std::path::Path;
 
 use clap::ArgMatches;
-use cli_platform::application::{AppCommand, Application, NodeServices, Task};
+use cli_platform::application::{AppCommand, CliApplication, NodeServices, Task};
 use cli_platform::commands::sql::replay::ReplayArgs;
 use cli_platform::commands::up::extension::{Extension, Startup};
 use cli_platform::comparison::{ComparedCounts, Entities, Totals, Verification};
@@ -49,8 +49,8 @@ use uuid::Uuid;
 #[derive(Debug)]
 pub struct Apps;
 
-impl Application for Apps {
-    fn sql(&self) -> &'static dyn data_pump::Application {
+impl CliApplication for Apps {
+    fn sql(&self) -> &'static dyn data_pump::SqlApplication {
         &app_sql::Apps
     }
 

@@ -9,7 +9,7 @@ use app_rules::{Named, Unit, WithApps};
 use data_pump::projections::changes::ChangeRow;
 use data_pump::projections::rows::{Refill, Rows};
 use data_pump::projections::values::LoggedChange;
-use data_pump::{Application, Schema};
+use data_pump::{Schema, SqlApplication};
 use futures_util::future::BoxFuture;
 use grid_config::PumpSettings;
 use grid_core::{Partition, PartitionState, codec};
@@ -27,7 +27,7 @@ use crate::{export, purchases, undo};
 #[derive(Debug)]
 pub struct Apps;
 
-impl Application for Apps {
+impl SqlApplication for Apps {
     fn kind(&self) -> &'static dyn UnitKind {
         &WithApps
     }

@@ -34,7 +34,7 @@ pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
 /// The parts that the binary was built with.
 #[derive(Clone, Copy, Debug)]
 pub struct Build {
-    pub apps: &'static dyn Application,
+    pub apps: &'static dyn CliApplication,
     /// Only the binary embeds pages, so that editing one recompiles nothing else.
     pub web_files: &'static [(&'static str, &'static str)],
     pub app_web_files: &'static [(&'static str, &'static str)],
@@ -44,7 +44,7 @@ pub struct Build {
 
 impl Build {
     /// The code for a grid with or without the applications.
-    pub(crate) fn select(self, has_apps: bool) -> Result<&'static dyn Application, Failure> {
+    pub(crate) fn select(self, has_apps: bool) -> Result<&'static dyn CliApplication, Failure> {
         if has_apps && !self.has_apps() {
             let text = "this grid has the applications, and this build lacks them; use a build \
                         with the feature `apps`";
@@ -74,12 +74,15 @@ impl Build {
     }
 
     /// The code for a running grid.
-    pub(crate) async fn for_grid(self, api: &Api) -> anyhow::Result<&'static dyn Application> {
+    pub(crate) async fn for_grid(self, api: &Api) -> anyhow::Result<&'static dyn CliApplication> {
         Ok(self.select(ClusterStatus::fetch(api).await?.has_apps())?)
     }
 
     /// The code for the grid that wrote a database. If that is empty or unusable, the caller's own query reports why.
-    pub(crate) async fn for_database(self, url: &str) -> Result<&'static dyn Application, Failure> {
+    pub(crate) async fn for_database(
+        self,
+        url: &str,
+    ) -> Result<&'static dyn CliApplication, Failure> {
         match data_pump::schema::has_apps(url).await {
             Ok(Some(has_apps)) => self.select(has_apps),
             Ok(None) | Err(_) => Ok(self.apps),
@@ -88,8 +91,8 @@ impl Build {
 }
 
 /// The applications' additions to the platform's commands. The defaults add nothing.
-pub trait Application: Debug + Send + Sync {
-    fn sql(&self) -> &'static dyn data_pump::Application {
+pub trait CliApplication: Debug + Send + Sync {
+    fn sql(&self) -> &'static dyn data_pump::SqlApplication {
         &NoApps
     }
 
@@ -253,7 +256,7 @@ pub trait NodeServices {
 
 impl NodeServices for NoApps {}
 
-impl Application for NoApps {}
+impl CliApplication for NoApps {}
 
 impl Extension for NoApps {}
 

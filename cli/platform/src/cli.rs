@@ -7,7 +7,7 @@ use cli_shared::context::GlobalArgs;
 use cli_shared::failure::EXIT_CODES;
 use processing_unit::NoApps;
 
-use crate::application::{AppCommand, Application};
+use crate::application::{AppCommand, CliApplication};
 use crate::commands::cluster::{clock, members, partition, placement, restart, upgrade};
 use crate::commands::operations::{doctor, entities, outbox, status, verify};
 use crate::commands::security::{certs, operator, token};
@@ -29,7 +29,7 @@ struct Cli {
 }
 
 /// The whole command line of a binary with these applications.
-pub fn definition(apps: &dyn Application) -> clap::Command {
+pub fn definition(apps: &dyn CliApplication) -> clap::Command {
     match apps.sql().has_apps() {
         true => apps.extend_command_line(Cli::command()),
         false => hide_app_options(Cli::command()),
@@ -187,7 +187,7 @@ impl Command {
     }
 
     /// Whether the command fails on a grid without the applications.
-    pub(crate) fn needs_apps(&self, apps: &dyn Application) -> bool {
+    pub(crate) fn needs_apps(&self, apps: &dyn CliApplication) -> bool {
         match self {
             Self::App(command) => command.needs_apps(),
             Self::Replay(args) => args.unit_entity().is_none(),

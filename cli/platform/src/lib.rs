@@ -1,5 +1,5 @@
 //! The platform's part of the `grid` binary: starts nodes and gateways, and provides the operator's commands. The applications
-//! add theirs through [`application::Application`].
+//! add theirs through [`application::CliApplication`].
 //!
 //! ```text
 //!   grid up ──starts──► grid node × N (data grid + gateway + data pump), grid gateway × M

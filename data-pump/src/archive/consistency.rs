@@ -14,7 +14,7 @@ use super::error::ArchiveError;
 use super::reader::ArchiveReader;
 use super::rebuild::{Observer, RebuiltPartition, replay};
 use super::target::Target;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::columns::{index_of, log_index, partition_number};
 
 /// A cross-partition message of which a restored grid has only one half.
@@ -37,7 +37,7 @@ pub struct TornMessage {
 }
 
 impl TornMessage {
-    fn new(application: &dyn Application, tear: &Tear, sent: &SentMessage) -> Self {
+    fn new(application: &dyn SqlApplication, tear: &Tear, sent: &SentMessage) -> Self {
         // A body is the content of a `Named` value, without the length in front.
         let framed = codec::encode(&sent.letter.body).ok();
         Self {
@@ -76,7 +76,7 @@ impl Observer for LastIndexWithinBound {
 
 /// Finds the messages of the tears in which one partition is ahead.
 struct TornMessageLister {
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     layout: SlotLayout,
     /// Each `after_number` advances past the messages that are done, because a batch may be in the log twice.
     tears: Vec<Tear>,

@@ -18,7 +18,7 @@ use super::error::ArchiveError;
 use super::log_archiver::time_range;
 use super::reader::read_blocks;
 use super::seal::KeyRing;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::columns::{log_index, partition_number};
 
 /// The end of a partition's log that a restore leaves out.
@@ -35,7 +35,7 @@ impl DiscardedTail {
     /// `by` is the operator, and `grid_id` the new grid.
     pub(super) async fn remove(
         &self,
-        application: &dyn Application,
+        application: &dyn SqlApplication,
         connection: &mut PgConnection,
         keys: &Arc<KeyRing>,
         (by, grid_id): (&str, Uuid),

@@ -19,7 +19,7 @@ use super::chunks::Chunks;
 use super::error::ArchiveError;
 use super::seal::{ArchiveKey, KeyRing};
 use super::target::{Target, key_ring, keys_used};
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::columns::{index_of, log_index, partition_number};
 use crate::database::{connect_as, has_table, within};
 
@@ -34,7 +34,7 @@ const CHUNKS_AHEAD_MAX: usize = 4;
 
 /// A connection to a database with an archive.
 pub struct ArchiveReader {
-    pub(super) application: &'static dyn Application,
+    pub(super) application: &'static dyn SqlApplication,
     pub(super) connection: PgConnection,
     pub(super) keys: Arc<KeyRing>,
     on_read: Box<dyn Fn(u64) + Send + Sync>,
@@ -221,7 +221,7 @@ impl ArchiveReader {
     /// [`ArchiveError::Database`], or [`ArchiveError::NoArchive`] if no pump of this build has created the archive's tables.
     #[async_recursion]
     pub async fn connect(
-        application: &'static dyn Application,
+        application: &'static dyn SqlApplication,
         database_url: &str,
         keys: Vec<ArchiveKey>,
     ) -> Result<Self, ArchiveError> {

@@ -48,7 +48,7 @@ pub enum TakeOver {
 }
 
 impl ArchiveReader {
-    /// See [`crate::Application::lost_entities`].
+    /// See [`crate::SqlApplication::lost_entities`].
     pub async fn lost_entities(
         &mut self,
         state: &dyn Partition,

@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::error::ExportError;
 use super::selection::Selection;
 use super::status::Gap;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::pump::wall_clock_ms;
 
 /// The event that informs consumers of lost events. It needs no selection.
@@ -90,7 +90,7 @@ struct EntryData<'a> {
 /// Selects and encodes the events of one grid.
 #[derive(Debug)]
 pub(super) struct Encoder {
-    pub(super) application: &'static dyn Application,
+    pub(super) application: &'static dyn SqlApplication,
     pub(super) grid_id: Uuid,
     pub(super) subject_prefix: String,
     pub(super) selection: Selection,

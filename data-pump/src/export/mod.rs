@@ -13,7 +13,7 @@
 //!   guarantee depends neither on the duplicate window nor on a leader knowing that it was deposed.
 //! - A stream that has lost its events gets them again, or a gap in their place.
 //! - The exporter retains no log and buffers one page of events per partition. Commands and the pump never wait for it.
-//! - Only [`Application::exportable`] and a unit's own declaration make data exportable.
+//! - Only [`SqlApplication::exportable`] and a unit's own declaration make data exportable.
 
 mod backlog;
 mod broker;
@@ -36,7 +36,7 @@ use grid_config::ExportSettings;
 use processing_unit::Platform;
 use tokio::sync::watch;
 
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::pump::thread::PumpThread;
 use backlog::Backlog;
 use broker::Broker;
@@ -59,7 +59,10 @@ static LAG_JOB: JobSpec =
     JobSpec::internal("export_lag", "measures the export's lag").every(LAG_INTERVAL);
 
 /// Checks what the settings' own validation cannot: the chosen events, and the files with credentials.
-pub fn check(application: &dyn Application, settings: &ExportSettings) -> Result<(), SetupError> {
+pub fn check(
+    application: &dyn SqlApplication,
+    settings: &ExportSettings,
+) -> Result<(), SetupError> {
     if settings.is_enabled() {
         Selection::parse(application.export_types(), &settings.events)?;
         connect::connect_options(settings)?;
@@ -86,7 +89,7 @@ impl Exporter {
     /// Starts a task for every partition and returns immediately. The broker need not be reachable. If the node
     /// `expects_database`, events that have left the log wait for [`Self::use_database`]; otherwise they are a gap.
     pub fn start(
-        application: &'static dyn Application,
+        application: &'static dyn SqlApplication,
         client: GridClient<Platform>,
         settings: &ExportSettings,
         expects_database: bool,

@@ -12,7 +12,7 @@ use sqlx::{PgConnection, PgTransaction};
 use uuid::Uuid;
 
 use super::error::WriteError;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::columns::{log_index, partition_number};
 use crate::database::sqlstate;
 use crate::projections::rows::{BatchOutcome, WriteOutcome};
@@ -29,7 +29,7 @@ pub(super) struct DeadLetterCause<'a> {
 
 /// A transaction's row counts, and its view of the partition's dead-lettered entities.
 pub(super) struct DeadLetterTracker {
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     partition: u32,
     entities: BTreeSet<Uuid>,
     max: u64,
@@ -37,7 +37,7 @@ pub(super) struct DeadLetterTracker {
 }
 
 impl DeadLetterTracker {
-    pub(super) fn new(application: &'static dyn Application, partition: u32, max: u64) -> Self {
+    pub(super) fn new(application: &'static dyn SqlApplication, partition: u32, max: u64) -> Self {
         Self {
             application,
             partition,

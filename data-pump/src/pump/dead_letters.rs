@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::control::{OperatorError, PumpOperator};
 use super::dead_letter_tracker::DeadLetterTracker;
 use super::error::WriteError;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::columns::{log_index, partition_number};
 use crate::database::{ErrorAction, classify, sqlstate};
 use crate::history::EncodedChange;
@@ -203,7 +203,7 @@ impl PumpOperator {
     #[async_recursion]
     pub async fn retry(
         &mut self,
-        application: &'static dyn Application,
+        application: &'static dyn SqlApplication,
         entity: &DeadLetteredEntity,
     ) -> Result<RetryOutcome, OperatorError> {
         let mut written = 0;
@@ -234,7 +234,7 @@ impl PumpOperator {
     /// Retries in one transaction. Returns the number of changes written, and the one that was rejected, if any.
     async fn retry_batch(
         &mut self,
-        application: &'static dyn Application,
+        application: &'static dyn SqlApplication,
         entity: &DeadLetteredEntity,
     ) -> Result<(u64, Option<RejectedChange>), OperatorError> {
         let partition = entity.partition;
@@ -356,7 +356,7 @@ async fn read_dead_letters(
 
 /// Atomically removes changes from `dead_letter` and writes them. The inner error is a rejection's SQLSTATE and message.
 async fn write(
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     transaction: &mut PgTransaction<'_>,
     partition: i32,
     queued: &[EncodedChange],
@@ -423,7 +423,7 @@ async fn write(
 
 /// Writes dead-lettered changes one at a time. Stops at the first rejection and records it.
 async fn retry_one_by_one(
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     transaction: &mut PgTransaction<'_>,
     partition: i32,
     queued: &[EncodedChange],

@@ -1,6 +1,6 @@
 //! The pump engine: writes every change of the partitions that this node leads to PostgreSQL.
 //!
-//! Each partition's [`partition_writer`] reads the feed, the [`Application`] turns changes into rows, and
+//! Each partition's [`partition_writer`] reads the feed, the [`SqlApplication`] turns changes into rows, and
 //! one [`transaction`] writes the rows together with the checkpoint. A writer is active only on the partition's leader. The Raft
 //! term in the checkpoint fences off late writes of a deposed leader.
 //!
@@ -55,7 +55,7 @@ use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use uuid::Uuid;
 
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::archive::{ArchiveKey, Seal};
 use crate::audit::{AuditKey, from_hex};
 use connections::Connections;
@@ -95,7 +95,7 @@ static GATEWAY_UPLOADS_JOB: JobSpec =
 /// The configuration for [`Pump::start`].
 #[derive(Debug)]
 pub struct PumpOptions {
-    pub application: &'static dyn Application,
+    pub application: &'static dyn SqlApplication,
     pub start_tasks: Option<StartTasks>,
     /// The grid to read.
     pub client: GridClient<Platform>,

@@ -17,7 +17,7 @@ use uuid::Uuid;
 use super::connections::{ACQUIRE_WAIT, Connections, Lease, WRITE_WAIT};
 use super::error::{WriteError, WriterFailure};
 use super::pacing::NodeBacklog;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::archive::{DrainedPositions, LogArchiver, Seal};
 use crate::audit::AuditKey;
 use crate::database::within;
@@ -43,7 +43,7 @@ pub struct PumpContext {
     pub(super) drained: DrainedPositions,
     /// Encrypts the archived log.
     pub seal: Seal,
-    pub(super) application: &'static dyn Application,
+    pub(super) application: &'static dyn SqlApplication,
     /// Signs the audit trail's roots.
     pub(super) audit_key: Option<AuditKey>,
     pub(super) stop: watch::Receiver<bool>,

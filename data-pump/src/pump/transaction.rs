@@ -21,7 +21,7 @@ use super::claim::{check_owner, claim};
 use super::dead_letter_tracker::DeadLetterTracker;
 use super::error::WriteError;
 use super::trail::{ChainLink, StoredTrail, Trail};
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::archive::LogArchiver;
 use crate::columns::{index_of, log_index, partition_number};
 use crate::database::{ErrorAction, classify, sqlstate};
@@ -51,7 +51,7 @@ pub struct WritePosition {
 
 /// The changes of one transaction, and the checkpoint that they lead to.
 struct Batch<'a> {
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     changes: &'a [LoggedChange<'a>],
     new_index: u64,
     link: ChainLink,
@@ -116,7 +116,7 @@ impl WritePosition {
     /// `self` advances only after the database has confirmed the commit.
     pub async fn write(
         &mut self,
-        application: &'static dyn Application,
+        application: &'static dyn SqlApplication,
         connection: &mut PgConnection,
         changes: &[LoggedChange<'_>],
         new_index: u64,

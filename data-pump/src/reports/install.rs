@@ -9,7 +9,7 @@
 use sqlx::PgConnection;
 
 use super::role::{REPORT_ROLE, role_exists};
-use crate::application::{Application, SqlFile};
+use crate::application::{SqlApplication, SqlFile};
 use crate::database::{execute, sqlstate};
 use crate::sql_files;
 
@@ -49,7 +49,7 @@ fn fingerprint(sql: &str) -> String {
 ///
 /// Close the connection after an error or a cancellation: it may be in a transaction.
 pub async fn install_views(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     connection: &mut PgConnection,
 ) -> Result<Vec<(String, String)>, sqlx::Error> {
     let has_role = role_exists(connection).await?;

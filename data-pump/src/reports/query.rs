@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::catalogue::Report;
 use super::install::is_current;
 use super::plain_csv::CsvEscaper;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::database::{connect_as, explain, sqlstate};
 
 /// The most rows in a [`ReportTable`]. For more, use CSV or query the view directly.
@@ -48,7 +48,7 @@ impl Selection {
     ///
     /// # Errors
     /// [`ReportError::Unknown`], [`ReportError::UnsupportedFilter`].
-    pub fn check(&self, application: &dyn Application, name: &str) -> Result<(), ReportError> {
+    pub fn check(&self, application: &dyn SqlApplication, name: &str) -> Result<(), ReportError> {
         statement(application, name, self, None).map(|_| ())
     }
 }
@@ -145,7 +145,7 @@ fn supported_filters(report: &Report) -> String {
 
 /// Looks up a report, and builds its `SELECT` with the filters.
 pub fn statement(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     name: &str,
     selection: &Selection,
     limit: Option<u32>,
@@ -236,7 +236,7 @@ fn query_error(report: &Report, error: sqlx::Error) -> ReportError {
 /// Runs a report and returns at most [`Selection::limit`] rows, and at most [`REPORT_ROWS_MAX`].
 #[async_recursion]
 pub async fn run(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     database_url: &str,
     name: &str,
     selection: &Selection,
@@ -297,7 +297,7 @@ async fn read(
 /// `NULL` is an empty field. Text that a spreadsheet would treat as a formula is prefixed with an apostrophe.
 #[async_recursion]
 pub async fn write_csv(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     database_url: &str,
     name: &str,
     selection: &Selection,

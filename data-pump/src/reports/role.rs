@@ -5,7 +5,7 @@
 
 use sqlx::{Connection, PgConnection};
 
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::database::execute;
 
 /// Name of the read-only database role for reports.
@@ -77,7 +77,7 @@ pub(crate) async fn role_exists(connection: &mut PgConnection) -> Result<bool, s
 
 /// Grants the role read access to the report views, and checks that it cannot create tables.
 pub(crate) async fn grant_views(
-    application: &dyn Application,
+    application: &dyn SqlApplication,
     connection: &mut PgConnection,
     has_role: bool,
 ) -> Result<RoleState, sqlx::Error> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _};
 
-use crate::application::{Application, SqlFile};
+use crate::application::{SqlApplication, SqlFile};
 use crate::sql_files;
 
 /// Named `VERSION_DESCRIPTION`.
@@ -25,7 +25,7 @@ const PLATFORM: &[SqlFile] = sql_files!["migrations":
     "0035_units",
 ];
 
-pub fn migrator(application: &dyn Application) -> Migrator {
+pub fn migrator(application: &dyn SqlApplication) -> Migrator {
     let mut files = BTreeMap::<&str, String>::new();
     for (name, sql) in PLATFORM.iter().chain(application.schema().migrations) {
         files.entry(name).or_default().push_str(sql);

@@ -16,4 +16,4 @@ mod writer;
 
 use app_rules::Change;
 
-const APPLICATION: &dyn data_pump::Application = &crate::Apps;
+const APPLICATION: &dyn data_pump::SqlApplication = &crate::Apps;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use data_pump::Application;
+use data_pump::SqlApplication;
 use data_pump::schema::{SchemaError, has_apps, migrate, migrator};
 use processing_unit::NoApps;
 use ring::digest::{SHA256, digest};
@@ -141,8 +141,8 @@ const CATALOGUE: &str = "
 /// Migrates an empty database, and checks that the `other` kind of grid then leaves it alone.
 async fn catalogue(
     url: &str,
-    own: &dyn Application,
-    other: &dyn Application,
+    own: &dyn SqlApplication,
+    other: &dyn SqlApplication,
 ) -> BTreeSet<(String, String)> {
     assert_eq!(has_apps(url).await.unwrap(), None);
     let mut connection = PgConnection::connect(url).await.unwrap();

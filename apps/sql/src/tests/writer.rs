@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use data_pump::Application as _;
+use data_pump::SqlApplication as _;
 use data_pump::internals::{Connections, WritePosition};
 use data_pump::pump::WriteError;
 use data_pump::schema::migrate;

@@ -14,7 +14,7 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, Verification, database, with_deadline_paused};
-use crate::application::Application;
+use crate::application::CliApplication;
 use crate::status::cluster::ClusterStatus;
 
 /// The longest part of a record that a message quotes. A unit's value can have 64 KiB.
@@ -50,7 +50,7 @@ async fn scan_grid(api: &Api, partition: u32, visit: Visitor<'_>) -> anyhow::Res
 }
 
 async fn scan_sql(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     verifier: &mut Verifier,
     partition: u32,
     requests: Vec<Uuid>,
@@ -87,7 +87,7 @@ pub(crate) async fn units_in_grid(
 
 /// Like [`units_in_grid`], in SQL.
 pub(crate) async fn units_in_sql(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     verifier: &mut Verifier,
     partition: u32,
     buckets: &[usize],
@@ -120,7 +120,7 @@ pub(crate) fn abridged(json: &str) -> String {
 
 /// Compares the records of all partitions, retrying until they match or the deadline passes.
 pub(crate) async fn compare_records(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     run: &mut Verification<'_>,
 ) -> anyhow::Result<()> {
     let (api, verifier, deadline) = (run.api, &mut run.verifier, &mut run.deadline);
@@ -160,7 +160,7 @@ fn bucket_of(key: &Key) -> usize {
 
 /// The buckets in which the records of the wanted kinds differ.
 pub(crate) async fn unequal_buckets(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     api: &Api,
     verifier: &mut Verifier,
     partition: u32,
@@ -185,7 +185,7 @@ pub(crate) async fn unequal_buckets(
 
 /// Names the differences in the first few of the unequal buckets.
 async fn describe(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     api: &Api,
     verifier: &mut Verifier,
     partition: u32,

@@ -11,7 +11,7 @@ use super::observations::{
     DatabaseObservation, NodeObservation, Observations, UndecodedMessages, UnitListing,
 };
 use super::suspended::{self, SuspendedWork};
-use crate::application::Application;
+use crate::application::CliApplication;
 use crate::status::cluster::ClusterStatus;
 
 const GATEWAY_WAIT: Duration = Duration::from_secs(4);
@@ -28,7 +28,7 @@ pub(crate) struct SlowObservations {
 
 impl SlowObservations {
     pub(crate) async fn gather(
-        apps: &dyn Application,
+        apps: &dyn CliApplication,
         api: &Api,
         database_url: Option<String>,
     ) -> Self {
@@ -56,7 +56,7 @@ impl SlowObservations {
 
     pub(crate) fn with_cluster(
         self,
-        apps: &dyn Application,
+        apps: &dyn CliApplication,
         cluster: ClusterStatus,
         map: Option<&ClusterMap>,
     ) -> Observations {

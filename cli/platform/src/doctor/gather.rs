@@ -22,7 +22,7 @@ use super::observations::{
     unreachable_peers,
 };
 use super::suspended;
-use crate::application::Application;
+use crate::application::CliApplication;
 use crate::process::recent_errors::now_ms;
 use crate::status::cluster::{self, ClusterStatus};
 use crate::status::jobs::read_local;
@@ -54,7 +54,7 @@ struct GatewayProbe {
 }
 
 pub(crate) async fn gather(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     context: &Context,
 ) -> anyhow::Result<Observations> {
     let api = context.api()?;

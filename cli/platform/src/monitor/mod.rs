@@ -36,7 +36,7 @@ use tokio::sync::{Notify, Semaphore, watch};
 use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
-use crate::application::Application;
+use crate::application::CliApplication;
 use crate::process::recent_errors::now_ms;
 use crate::recovery::offsite::schedule::Schedule;
 use crate::supervise::DatabaseAddress;
@@ -54,7 +54,7 @@ const HISTORY_WAIT: Duration = Duration::from_secs(3);
 const QUERIES_MAX: usize = 2;
 
 pub(crate) struct MonitorOptions {
-    pub(crate) apps: &'static dyn Application,
+    pub(crate) apps: &'static dyn CliApplication,
     pub(crate) admin_token: AdminToken,
     pub(crate) objectives: ObjectiveSettings,
     /// Set once the node knows its database.
@@ -67,7 +67,7 @@ pub(crate) struct MonitorOptions {
 }
 
 struct Monitor {
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     node: NodeClient,
     /// A client of this node's own gateway.
     api: Api,

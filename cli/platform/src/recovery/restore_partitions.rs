@@ -101,7 +101,7 @@ pub(super) struct Job {
 /// The source and the destination of a restore.
 #[derive(Clone)]
 pub(super) struct Restorer {
-    pub(super) sql: &'static dyn data_pump::Application,
+    pub(super) sql: &'static dyn data_pump::SqlApplication,
     pub(super) database_url: String,
     pub(super) archive_keys: Vec<ArchiveKey>,
     pub(super) new: Arc<NewGrid>,

@@ -18,7 +18,7 @@ use grid::salvage::{SalvageError, Survivor, empty_partition, write_snapshot};
 use grid_core::{Partition, PartitionId, SpaceKind};
 use uuid::Uuid;
 
-use crate::application::{Application, Build};
+use crate::application::{Build, CliApplication};
 use crate::recovery::backup::{self, BackupFile, Manifest};
 use crate::recovery::backup_download::file_name;
 use crate::recovery::new_grid::clean_up;
@@ -41,7 +41,7 @@ pub(crate) struct SalvageOptions {
 /// A backup without its manifest. Dropping it removes its directory.
 #[derive(Debug)]
 pub(crate) struct Draft {
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     directory: PathBuf,
     grid_id: Uuid,
     files: Vec<BackupFile>,

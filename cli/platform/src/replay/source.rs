@@ -19,7 +19,7 @@ use uuid::Uuid;
 
 use super::Entry;
 use super::entries::Entries;
-use crate::application::Application;
+use crate::application::CliApplication;
 
 /// The timeout for the next chunk of a response. The node may have to load a snapshot first.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
@@ -41,7 +41,7 @@ pub(crate) enum SourceChoice {
 
 #[derive(Debug)]
 pub(crate) struct HistorySources {
-    pub(crate) apps: &'static dyn Application,
+    pub(crate) apps: &'static dyn CliApplication,
     pub(crate) database_url: Option<String>,
     /// Whether the database was requested explicitly, which makes its failure an error.
     pub(crate) needs_database: bool,
@@ -179,7 +179,7 @@ impl HistorySources {
 }
 
 async fn read_stored(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     url: &str,
     (id, is_of_unit): (Uuid, bool),
     bar: &ProgressBar,
@@ -215,7 +215,7 @@ enum Interruption {
 
 /// Reads a grid's log, resuming over as many responses as needed.
 struct LogReader {
-    sql: &'static dyn data_pump::Application,
+    sql: &'static dyn data_pump::SqlApplication,
     /// The grid that the database belongs to.
     grid_id: Option<Uuid>,
     /// The last index read so far.

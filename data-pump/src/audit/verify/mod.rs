@@ -24,7 +24,7 @@ use super::hash::Hash;
 use super::key::AuditPublicKey;
 use super::statement::SignedRoot;
 use super::tables::newest_root;
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::archive::{ArchiveError, ArchiveKey, ArchiveReader};
 use crate::database::{Address, connect_as, explain, has_table};
 use finding::Findings;
@@ -165,7 +165,7 @@ pub struct PartitionReport {
 /// # Errors
 /// See [`AuditError`]. Tampering is reported as a finding, not as an error.
 pub async fn verify(
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     database_url: &str,
     options: VerifyOptions,
     progress: impl Fn(Progress) + Send + Sync + 'static,
@@ -282,7 +282,7 @@ pub enum Progress {
 
 /// State shared by the worker tasks.
 struct Verification {
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     address: Address,
     partitions: Vec<i32>,
     next: AtomicUsize,

@@ -11,7 +11,7 @@ use super::missing_changes::name_missing;
 use super::roots::Roots;
 use super::rows::{Comparison, IndexAndSeq};
 use super::{Gap, PartitionReport, Progress, RootRef, Verification};
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::audit::block::Head;
 use crate::audit::cut::{Cut, read_cut};
 use crate::audit::hash::Hash;
@@ -98,7 +98,7 @@ async fn trusted_cut(
 }
 
 struct PartitionVerifier<'a> {
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     partition: i32,
     checkpoint: Option<Checkpoint>,
     /// The chain's head after the last block read. Its hash is valid only if `is_chained` is set.

@@ -11,7 +11,7 @@ use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::finding::{Fault, Finding, Findings};
-use crate::application::Application;
+use crate::application::SqlApplication;
 use crate::audit::canonical::canonical_json;
 use crate::audit::change::AuditedChange;
 use crate::audit::hash::Hash;
@@ -86,7 +86,7 @@ pub(super) struct ComparisonTotals {
 /// Compares rows with hashes, for one partition.
 #[derive(Debug)]
 pub(super) struct Comparison {
-    application: &'static dyn Application,
+    application: &'static dyn SqlApplication,
     partition: i32,
     /// Retention may have dropped changes up to this log index.
     expired_index: i64,
@@ -99,7 +99,7 @@ pub(super) struct Comparison {
 
 impl Comparison {
     pub(super) fn new(
-        application: &'static dyn Application,
+        application: &'static dyn SqlApplication,
         partition: i32,
         expired_index: i64,
         has_dead_letters: bool,

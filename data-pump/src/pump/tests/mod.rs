@@ -8,4 +8,4 @@ pub(crate) mod units;
 
 use processing_unit::{Change, NoApps};
 
-const APPLICATION: &dyn crate::Application = &NoApps;
+const APPLICATION: &dyn crate::SqlApplication = &NoApps;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use sqlx::{Executor, PgConnection};
 
 use super::fixtures::{TestDatabase, entry, id, open, write};
-use crate::Application as _;
+use crate::SqlApplication as _;
 use crate::pump::{DeadLetterFilter, PumpOperator, WritePosition};
 use crate::verify::stored_json;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use data_pump::Application as _;
+use data_pump::SqlApplication as _;
 use data_pump::internals::WritePosition;
 use data_pump::reports::{ReportError, Selection, run, write_csv};
 use sqlx::{Connection, Executor};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use data_pump::Application as _;
+use data_pump::SqlApplication as _;
 use data_pump::reports::{self, Chart, REPORT_ROLE, ReportError, RoleState, Selection, run};
 use data_pump::schema::migrate;
 use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};

@@ -10,7 +10,7 @@ use cli_shared::output::table;
 use data_pump::verify::Verifier;
 use serde::{Deserialize, Serialize};
 
-use crate::application::{Application, Build};
+use crate::application::{Build, CliApplication};
 use crate::comparison::records::compare_records;
 use crate::comparison::{
     ComparedCounts, RETRY_PAUSE, Totals, Verification, await_database_caught_up, database,
@@ -154,7 +154,7 @@ async fn compare_replicas(
 
 /// Compares the entities in the grid and the database. Returns their counts, and the money totals.
 async fn compare_database(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     context: &Context,
     api: &Api,
     url: &str,

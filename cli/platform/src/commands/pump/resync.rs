@@ -27,7 +27,7 @@ use uuid::Uuid;
 
 use super::refill::{self, Refill};
 use super::resync_units::UnitDifference;
-use crate::application::{Application, Build};
+use crate::application::{Build, CliApplication};
 use crate::commands::sql::database::DatabaseArgs;
 use crate::common::to_failure::ToFailure;
 use crate::comparison::records::{is_of_unit, unequal_buckets, units_in_grid, units_in_sql};
@@ -139,7 +139,7 @@ impl EntityComparison {
 }
 
 struct Comparison<'a> {
-    apps: &'a dyn Application,
+    apps: &'a dyn CliApplication,
     context: &'a Context,
     api: Api,
     verifier: Verifier,

@@ -26,7 +26,7 @@ use super::gateway_tls;
 use super::node_pump::{PURCHASE_LOG_DIR, served};
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::shared_keys::{SharedKeys, check_gateway_keys};
-use crate::application::{Application, Build, needs_apps};
+use crate::application::{Build, CliApplication, needs_apps};
 use crate::commands::security::certs::gateway_number;
 use crate::monitor;
 use crate::process::container;
@@ -244,7 +244,7 @@ fn select_apps(
     args: &GatewayArgs,
     settings: &mut Settings,
     has_apps: bool,
-) -> Result<&'static dyn Application, Failure> {
+) -> Result<&'static dyn CliApplication, Failure> {
     settings.cluster.apps =
         build.resolve_has_apps(has_apps, args.no_apps || !settings.cluster.apps)?;
     if !has_apps && args.payments.is_some() {

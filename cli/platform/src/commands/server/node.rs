@@ -31,7 +31,7 @@ use super::pump_checkpoints;
 use super::rejoin::{self, Instance};
 use super::shared_keys::{SharedKeys, key_mismatch};
 use super::wipe::{self, Disk};
-use crate::application::{Application, Build, needs_apps};
+use crate::application::{Build, CliApplication, needs_apps};
 use crate::monitor::{self, MonitorOptions};
 use crate::process::container;
 use crate::process::open_files;
@@ -212,7 +212,7 @@ fn admin_token(
 }
 
 fn start_monitor(
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     args: &NodeArgs,
     gateway: &Gateway,
     pump: &NodePump,
@@ -262,7 +262,7 @@ fn attach_setup(client: &GridClient<Platform>, setup: Setup) {
 
 /// Prepares the pump, which starts once its database is known.
 fn prepare_pump(
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     args: &NodeArgs,
     settings: &Settings,
     (client, gateway): (GridClient<Platform>, &Gateway),
@@ -400,7 +400,7 @@ fn audit_key(args: &NodeArgs, settings: &PumpSettings) -> anyhow::Result<Option<
 }
 
 async fn start_node(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     args: &NodeArgs,
     settings: &Settings,
 ) -> anyhow::Result<GridNode<Platform>> {

@@ -15,7 +15,7 @@ use processing_unit::Platform;
 use uuid::Uuid;
 
 use super::pump_checkpoints;
-use crate::application::Application;
+use crate::application::CliApplication;
 use crate::commands::export::ATTACHED_EXPORT;
 use crate::status::cluster::{ATTACHED_PUMP, AttachedPump};
 use crate::supervise::DatabaseAddress;
@@ -25,7 +25,7 @@ pub(super) const PACK_COPIES: &str = grid::PACK_COPIES;
 
 /// A node's pump and its inputs. The pump starts once the database is known.
 pub(crate) struct NodePump {
-    pub(crate) apps: &'static dyn Application,
+    pub(crate) apps: &'static dyn CliApplication,
     pub(crate) client: GridClient<Platform>,
     pub(crate) grid_id: Uuid,
     pub(crate) settings: PumpSettings,
@@ -106,7 +106,7 @@ impl NodePump {
 
 /// Starts the exporter if a broker is configured, and adds its status to the node's.
 pub(crate) fn start_exporter(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     client: &GridClient<Platform>,
     settings: &ExportSettings,
     expects_database: bool,

@@ -11,13 +11,13 @@ use outbox::{JobRunner, Outbox, Progress};
 use processing_unit::Platform;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::application::Application;
+use crate::application::CliApplication;
 use crate::status::cluster::ATTACHED_EXTERNAL_SERVICES;
 use crate::telemetry::NodeGauges;
 
 /// Runs outbox jobs until the guard is dropped.
 pub(crate) fn start(
-    apps: &dyn Application,
+    apps: &dyn CliApplication,
     settings: &Settings,
     ticket_key: &[u8; SECRET_BYTES],
     gateway: &Gateway,

@@ -19,7 +19,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::database;
-use crate::application::Application;
+use crate::application::CliApplication;
 use crate::commands::tools::call_unit::deployed_manifest;
 use crate::common::moment::Moment;
 use crate::common::time_format::to_jiff;
@@ -195,7 +195,7 @@ async fn is_grouped(context: &Context, entity: &Address) -> Option<bool> {
 
 /// An entity's key depends on whether its type is grouped. If that is unknown, each possible key is tried.
 pub(crate) async fn of_unit(
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     context: &Context,
     args: &ReplayArgs,
     entity: &Address,
@@ -224,7 +224,7 @@ pub(crate) async fn of_unit(
 }
 
 async fn of_address(
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     context: &Context,
     args: &ReplayArgs,
     entity: &Address,
@@ -244,7 +244,7 @@ async fn of_address(
 pub type NewRenderer<'a> = &'a dyn Fn(Format, Box<dyn Write>) -> Box<dyn Renderer>;
 
 pub async fn run(
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     context: &Context,
     args: &ReplayArgs,
     renderer: NewRenderer<'_>,
@@ -315,7 +315,7 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 }
 
 fn sources(
-    apps: &'static dyn Application,
+    apps: &'static dyn CliApplication,
     context: &Context,
     args: &ReplayArgs,
 ) -> anyhow::Result<HistorySources> {

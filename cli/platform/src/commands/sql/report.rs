@@ -11,7 +11,7 @@ use cli_shared::failure::Failure;
 use cli_shared::output::table;
 use cli_shared::writers::Writers;
 use comfy_table::CellAlignment;
-use data_pump::Application;
+use data_pump::SqlApplication;
 use data_pump::database::owner;
 use data_pump::reports::{
     self, ColumnKind, REPORT_ROWS_MAX, Report, ReportError, ReportTable, Selection,
@@ -240,7 +240,7 @@ fn object(rows: &ReportTable, row: &[Option<String>]) -> Value {
 
 /// Looks up the report, and checks that it has a chart and that the file's type suits it.
 fn drawable(
-    sql: &'static dyn Application,
+    sql: &'static dyn SqlApplication,
     name: &str,
     file: &Path,
 ) -> anyhow::Result<&'static Report> {
@@ -278,7 +278,7 @@ fn draw(
     })
 }
 
-fn list(sql: &dyn Application, context: &Context) -> anyhow::Result<()> {
+fn list(sql: &dyn SqlApplication, context: &Context) -> anyhow::Result<()> {
     let options = |report: &Report| {
         [
             (report.by_event, "--event"),

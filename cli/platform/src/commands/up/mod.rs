@@ -33,7 +33,7 @@ use tokio::sync::watch;
 use super::cluster::join;
 use super::server::gateway::public_url;
 use super::server::gateway_tls;
-use crate::application::{Application, Build, needs_apps};
+use crate::application::{Build, CliApplication, needs_apps};
 use crate::process::container;
 use crate::security::keys::Keys as _;
 use crate::supervise::{NodeProcess, becomes_free, free_ports};
@@ -206,7 +206,7 @@ fn select_apps(
     args: &mut UpArgs,
     known: Option<&GridFile>,
     matches: &ArgMatches,
-) -> Result<&'static dyn Application, Failure> {
+) -> Result<&'static dyn CliApplication, Failure> {
     let has_apps = match known {
         Some(grid) => build.resolve_has_apps(!grid.no_apps, args.no_apps)?,
         None => build.has_apps() && !args.no_apps,

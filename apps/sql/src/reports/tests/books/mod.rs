@@ -17,7 +17,7 @@ mod wallets;
 use std::collections::BTreeSet;
 
 use app_rules::Moment;
-use data_pump::Application as _;
+use data_pump::SqlApplication as _;
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};
 
