@@ -16,10 +16,10 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use crate::admin::table::AdminRoutes;
-use crate::auth::Caller;
 use crate::auth::authorisation::{Action, RouteRule};
 use crate::auth::login::Mode;
 use crate::auth::tokens::issuers::TokenIssuers;
+use crate::auth::{Caller, Role};
 use crate::calls::{CallTable, Cost, RawRequest};
 use crate::error::GatewayError;
 use crate::failure::{Failure, Pending};
@@ -52,6 +52,11 @@ pub trait ApiApplication: Debug + Send + Sync {
     fn calls(&self) -> &'static CallTable;
 
     fn topics(&self) -> Box<dyn TopicSource>;
+
+    /// The application's roles, which tokens grant by name.
+    fn roles(&self) -> &'static [Role] {
+        &[]
+    }
 
     /// The application's codes of the kind [`ErrorCode::Application`], by position.
     fn error_codes(&self) -> &'static [ErrorCode] {

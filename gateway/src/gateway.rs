@@ -151,8 +151,8 @@ impl Gateway {
         })?;
         let (table, topics) = (app.calls(), app.topics());
         let kind = topics.codec().kind();
-        let identity = (app.token_issuers(), is_loopback);
-        let identity = Identity::new(&mode, &settings, identity, &grid)?;
+        let from_app = (app.token_issuers(), app.roles());
+        let identity = Identity::new(&mode, &settings, from_app, is_loopback, &grid)?;
         let metrics_token = settings.metrics_token_file.as_deref();
         let metrics_token = metrics_token.map(read_metrics_token).transpose()?;
         let edge = Arc::new(Edge::new(&settings, seed));

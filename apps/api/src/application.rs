@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use app_api_core::CoreExt;
 use app_api_core::protocol::codes::ERROR_CODES;
+use app_api_core::roles::ROLES;
 use app_api_core::state::{CoreState, start_notifier, time_zone};
 use app_api_core::topics::subscribe::AppTopics;
 use app_rules::UserId;
@@ -14,10 +15,10 @@ use axum::Router;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use gateway::application::{ApiApplication, JsonResult, Setup};
-use gateway::auth::Caller;
 use gateway::auth::authorisation::{Action, RouteRule};
 use gateway::auth::login::Login;
 use gateway::auth::tokens::issuers::TokenIssuers;
+use gateway::auth::{Caller, Role};
 use gateway::calls::{CallTable, Cost, RawRequest};
 use gateway::grid::Grid;
 use gateway::quotas::Class;
@@ -78,6 +79,10 @@ impl ApiApplication for Apps {
     fn topics(&self) -> Box<dyn TopicSource> {
         let grid = Arc::clone(&self.core.grid);
         Box::new(AppTopics { grid })
+    }
+
+    fn roles(&self) -> &'static [Role] {
+        ROLES
     }
 
     fn error_codes(&self) -> &'static [ErrorCode] {

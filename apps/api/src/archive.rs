@@ -24,7 +24,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 pub(crate) fn calls() -> Vec<Call> {
-    let (all, own) = (Permission::Watcher, Permission::Owner);
+    let (all, own) = (Permission::PublicByDefault, Permission::Owner);
     let lists = [
         query_with("archived_events", "/v1/archive/events", all, events)
             .described_as("List archived events, ordered by ID."),

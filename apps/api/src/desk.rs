@@ -17,7 +17,7 @@ use app_rules::desk::{
 use app_rules::domains::{Answer, DomainQuery};
 use app_rules::{LEVEL_ACCESS_CONTROL, UserId};
 use gateway::Failure;
-use gateway::calls::Permission::{Known, Owner, Staff};
+use gateway::calls::Permission::{LoggedIn, Owner, Staff};
 use gateway::calls::{Call, CallContext};
 
 use crate::accounts::store;
@@ -30,23 +30,23 @@ pub(crate) fn calls() -> Vec<Call> {
         own_query::<OwnRequestList>("requests", "/v1/requests", Owner, |user| {
             desk::Query::Own { user }.into()
         }),
-        query_with("request", "/v1/request", Known, request),
-        command::<FileRequest, OwnRequest>("file_request", "/v1/requests/file", Known)
+        query_with("request", "/v1/request", LoggedIn, request),
+        command::<FileRequest, OwnRequest>("file_request", "/v1/requests/file", LoggedIn)
             .quota(DESK_REQUEST_QUOTA),
         basic_command::<CancelRequest, OwnRequest>("cancel_request", "/v1/requests/cancel"),
-        command::<WriteMessage, ChatPosition>("write_message", "/v1/requests/write", Known)
+        command::<WriteMessage, ChatPosition>("write_message", "/v1/requests/write", LoggedIn)
             .quota(DESK_MESSAGE_QUOTA),
         basic_command::<MarkRead, ChatPosition>("mark_read", "/v1/requests/mark-read"),
         basic_command::<WriteNote, ChatPosition>("write_note", "/v1/requests/note"),
         basic_command::<SetStatus, DeskRequest>("set_status", "/v1/requests/status"),
         basic_command::<Assign, DeskRequest>("assign", "/v1/requests/assign"),
         basic_command_with("refund_request", "/v1/requests/refund", refund_request),
-        query_with("desk", "/v1/desk", Known, desk),
-        query::<RequestsQuery, RequestLines>("desk_requests", "/v1/desk/requests", Known),
-        query::<FiguresQuery, DeskFigures>("desk_figures", "/v1/desk/figures", Known),
+        query_with("desk", "/v1/desk", LoggedIn, desk),
+        query::<RequestsQuery, RequestLines>("desk_requests", "/v1/desk/requests", LoggedIn),
+        query::<FiguresQuery, DeskFigures>("desk_figures", "/v1/desk/figures", LoggedIn),
         basic_command::<BePresent, Presence>("be_present", "/v1/desk/present"),
         basic_command::<SetDesk, DeskSettings>("set_desk", "/v1/desk/set"),
-        query::<WebhooksQuery, DeskWebhooks>("signals", "/v1/desk/signals", Known)
+        query::<WebhooksQuery, DeskWebhooks>("signals", "/v1/desk/signals", LoggedIn)
             .alias("webhooks", "/v1/desk/webhooks"),
         command::<SetReceivers, DeskReceivers>("set_receivers", "/v1/desk/receivers", Staff),
         basic_command::<SendAgain, WebhookStatus>("send_again", "/v1/desk/send-again")

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use app_api_core::roles::SELLERS;
 use app_api_core::ticketing::map::layout_route;
 use axum::Router;
 use axum::http::Method;
@@ -15,9 +16,9 @@ use crate::ticketing::documents::{counter, downloads, mails, phones};
 /// Print one's own tickets.
 const OWN_HOLDINGS: Action = Action::new("own_holdings", Permission::Owner);
 /// Print an order's tickets. The event checks that the caller is on its staff.
-const PRINT_ORDER: Action = Action::new("print_order", Permission::Known);
+const PRINT_ORDER: Action = Action::new("print_order", Permission::LoggedIn);
 /// Upload a picture.
-const ADD_PICTURE: Action = Action::new("add_picture", Permission::Seller);
+const ADD_PICTURE: Action = Action::new("add_picture", SELLERS);
 
 pub(crate) static ROUTE_RULES: &[RouteRule] = &[
     (Method::POST, "/v1/guests", Action::SEE_PUBLIC),

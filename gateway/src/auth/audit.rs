@@ -93,7 +93,7 @@ impl Audit {
         let Some(left_out) = self.admit_rejection(Instant::now()) else {
             return;
         };
-        let user = caller.filter(|caller| !caller.is_guest);
+        let user = caller.filter(|caller| !caller.is_anonymous);
         let user = user.map(|caller| tracing::field::display(caller.user));
         let code = failure.name();
         tracing::info!(target: AUDIT_LOG, event = "refusal", action, outcome = code, user, %address, left_out);

@@ -6,82 +6,73 @@
 //! Invariant: a route without a row is rejected. A test checks that every route under `/v1/` has one.
 
 use axum::http::Method;
+use processing_unit::units::Role as SdkRole;
 
 use super::caller::Caller;
-use super::roles::Role;
+use super::roles::{Role, Roles};
 
 /// The class of callers that may perform an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Permission {
     /// All callers, including anonymous ones.
-    Anybody,
+    Public,
     /// All callers, or only authenticated ones if `guests_may_watch` is off.
-    Watcher,
+    PublicByDefault,
     /// Authenticated callers who read their own data, including those who came by an emailed link.
     Owner,
     /// Authenticated callers, except those who came by an emailed link.
-    Known,
-    /// Bidders.
-    Bidder,
-    /// Bidders, and guests who buy without an account.
-    Buyer,
-    /// Bidders, buyers, and cashiers, who confirm payments.
-    Payer,
-    /// Hosts, for their own auctions and events, managers and admins.
-    Seller,
-    /// Hosts, managers, admins, and stewards, who check tickets in.
-    Steward,
+    LoggedIn,
     /// Managers and admins.
     Staff,
+    /// Callers with a role that the application chooses.
+    Application(&'static PermissionSpec),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct PermissionSpec {
+    /// A caller needs one of these.
+    pub roles: Roles,
+    /// Names the permitted callers in the list of `grid call`.
+    pub description: &'static str,
+    /// The error message for other callers.
+    pub denial: &'static str,
 }
 
 /// An anonymous caller.
-const ANONYMOUS: u16 = 1 << 4;
+const ANONYMOUS: u32 = Roles::new(&[Role::sdk(SdkRole::Anyone)]).0;
 /// An authenticated caller, with any roles.
-const AUTHENTICATED: u16 = 1 << 5;
-const BIDDER: u16 = Role::Bidder as u16;
-const BUYER: u16 = Role::Buyer as u16;
-const HOST: u16 = Role::Host as u16;
-const HOLDER: u16 = Role::Holder as u16;
-const STAFF: u16 = Role::Manager as u16 | Role::Admin as u16;
+const AUTHENTICATED: u32 = Roles::new(&[Role::sdk(SdkRole::User)]).0;
+const HOST: u32 = Roles::new(&[Role::HOST]).0;
+const HOLDER: u32 = Roles::new(&[Role::HOLDER]).0;
+const STAFF: u32 = Roles::new(&[Role::MANAGER, Role::ADMIN]).0;
 
 impl Permission {
-    const fn roles(self) -> u16 {
+    const fn roles(self) -> u32 {
         match self {
-            Self::Anybody | Self::Watcher => ANONYMOUS | AUTHENTICATED,
+            Self::Public | Self::PublicByDefault => ANONYMOUS | AUTHENTICATED,
             Self::Owner => AUTHENTICATED | HOLDER,
-            Self::Known => AUTHENTICATED,
-            Self::Bidder => BIDDER,
-            Self::Buyer => BIDDER | BUYER,
-            Self::Payer => BIDDER | BUYER | Role::Cashier as u16,
-            Self::Seller => HOST | STAFF,
-            Self::Steward => HOST | STAFF | Role::Steward as u16,
+            Self::LoggedIn => AUTHENTICATED,
             Self::Staff => STAFF,
+            Self::Application(spec) => spec.roles.0,
         }
     }
 
-    /// Whether guests who buy without an account are included.
-    pub(crate) const fn has_buyers(self) -> bool {
-        self.roles() & (AUTHENTICATED | BUYER) != 0
+    /// Whether users without an account are included.
+    pub(crate) fn includes_guests(self) -> bool {
+        self.roles() & AUTHENTICATED != 0 || Roles(self.roles()).has(Role::sdk(SdkRole::Buyer))
     }
 
     /// Whether guests and plain accounts are excluded.
     pub const fn needs_staff_role(self) -> bool {
-        self.roles() & (ANONYMOUS | AUTHENTICATED | BIDDER | BUYER) == 0
+        self.roles() & !(HOST | STAFF | Roles::OTHER_STAFF.0) == 0
     }
 
     /// The error message for a caller who lacks the role.
     pub(crate) const fn denial_message(self) -> &'static str {
         match self {
-            Self::Bidder => "that needs the role bidder",
-            Self::Buyer => "that needs the role bidder or buyer",
-            Self::Payer => "that needs the role bidder or cashier",
-            Self::Seller => "that needs the role host or manager",
-            Self::Steward => "that needs the role steward, host or manager",
             Self::Staff => "that needs the role manager",
-            Self::Anybody | Self::Watcher | Self::Owner | Self::Known => {
-                "your roles do not allow that"
-            }
+            Self::Application(spec) => spec.denial,
+            _ => "your roles do not allow that",
         }
     }
 }
@@ -96,11 +87,11 @@ pub struct Action {
 
 impl Action {
     /// Connection upkeep: ping, unsubscribe, and renew the token.
-    pub(crate) const KEEP_CONNECTION: Self = Self::new("keep_connection", Permission::Anybody);
+    pub(crate) const KEEP_CONNECTION: Self = Self::new("keep_connection", Permission::Public);
     /// Read public entities, and subscribe to them.
-    pub const WATCH: Self = Self::new("watch", Permission::Watcher);
+    pub const WATCH: Self = Self::new("watch", Permission::PublicByDefault);
     /// Read public information, such as the gateway's health and the ticket verification key.
-    pub const SEE_PUBLIC: Self = Self::new("see_public", Permission::Anybody);
+    pub const SEE_PUBLIC: Self = Self::new("see_public", Permission::Public);
     /// Get WebSocket tickets, and end the session.
     pub const OWN_SESSION: Self = Self::new("own_session", Permission::Owner);
 
@@ -109,13 +100,13 @@ impl Action {
     }
 }
 
-/// Whether the caller may perform the action. `None` is treated as a guest.
+/// Whether the caller may perform the action. `None` is an anonymous caller.
 pub fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: bool) -> bool {
-    let who = match caller.filter(|caller| !caller.is_guest) {
-        None if action.who == Permission::Watcher && !guests_may_watch => return false,
+    let who = match caller.filter(|caller| !caller.is_anonymous) {
+        None if action.who == Permission::PublicByDefault && !guests_may_watch => return false,
         None => ANONYMOUS,
         // A caller who came by an emailed link gets no other rights.
-        Some(caller) if caller.roles.has(Role::Holder) => ANONYMOUS | HOLDER,
+        Some(caller) if caller.roles.has(Role::HOLDER) => ANONYMOUS | HOLDER,
         Some(caller) => AUTHENTICATED | caller.roles.0,
     };
     action.who.roles() & who != 0
@@ -189,22 +180,33 @@ pub fn route_permission(
 #[cfg(test)]
 mod tests {
     use std::net::Ipv4Addr;
+    use std::sync::LazyLock;
 
     use processing_unit::UserId;
     use uuid::Uuid;
 
     use super::*;
-    use crate::auth::roles::Roles;
+    use crate::calls::{CallTable, TopicKind};
+    use crate::protocol::request::{Envelope, Request};
+    use crate::protocol::topic::Topic;
+
+    const PILOT: Role = Role::application("pilot", 0, true);
+    const PASSENGER: Role = Role::application("passenger", 0, false);
+    const PILOTS: Permission = Permission::Application(&PermissionSpec {
+        roles: Roles::new(&[PILOT]),
+        description: "pilots",
+        denial: "that needs the role pilot",
+    });
 
     fn with(roles: &[&str]) -> Caller {
-        let roles = Roles::of(roles.iter().copied());
+        let roles = Roles::of(roles.iter().copied(), &[PILOT, PASSENGER]);
         let user = UserId(Uuid::nil());
         Caller::known(user, roles, 0, None, Ipv4Addr::LOCALHOST.into())
     }
 
     #[test]
     fn guests_watch_only_if_the_setting_allows_it() {
-        let guest = Caller::guest(Uuid::nil(), Ipv4Addr::LOCALHOST.into());
+        let guest = Caller::anonymous(Uuid::nil(), Ipv4Addr::LOCALHOST.into());
         for guest in [None, Some(&guest)] {
             assert!(!allows(Action::WATCH, guest, false));
             assert!(allows(Action::SEE_PUBLIC, guest, false));
@@ -214,8 +216,38 @@ mod tests {
 
     #[test]
     fn unknown_role_names_grant_nothing() {
-        let roles =
-            Roles::of(["Admin", "ADMIN", "administrator", "", "offline_access"].into_iter());
-        assert_eq!(roles, Roles::default());
+        let misspelt = ["Admin", "ADMIN", "administrator", "", "offline_access"];
+        let names = misspelt
+            .into_iter()
+            .chain(["anyone", "user", "staff", "pilot"]);
+        assert_eq!(Roles::of(names, &[]), Roles::default());
+    }
+
+    #[test]
+    fn the_roles_of_the_sdk_need_no_application() {
+        for role in SdkRole::ALL.map(Role::sdk).into_iter().skip(2) {
+            assert_eq!(Roles::of([role.name].into_iter(), &[]), Roles::new(&[role]));
+        }
+    }
+
+    #[test]
+    fn an_application_restricts_its_own_topic_to_its_own_role() {
+        static TABLE: LazyLock<CallTable> = LazyLock::new(|| {
+            let flight = TopicKind::new("flight", PILOTS, Uuid::max());
+            CallTable::new(Vec::new(), vec![flight])
+        });
+        let message = r#"{"type":"subscribe","topic":"flight"}"#;
+        assert!(Envelope::read(message, &crate::PLATFORM_CALLS).is_err());
+        let request = Envelope::read(message, &TABLE).expect("valid").request;
+        let flight = Topic::Declared("flight", Uuid::max());
+        assert!(matches!(request, Request::Subscribe { topic, .. } if topic == flight));
+
+        let watch = Action::new("watch", TABLE.topic("flight").expect("declared").who);
+        let (pilot, other) = (with(&["pilot"]), with(&["passenger", "manager"]));
+        assert!(allows(watch, Some(&pilot), true));
+        assert!(!allows(watch, Some(&other), true) && !allows(watch, None, true));
+        assert_eq!(watch.who.denial_message(), "that needs the role pilot");
+        assert!(watch.who.needs_staff_role() && pilot.roles.has_other_staff_role());
+        assert!(other.roles.has(PASSENGER) && !other.roles.has_other_staff_role());
     }
 }

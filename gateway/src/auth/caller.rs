@@ -23,8 +23,7 @@ pub struct Caller {
     pub is_manager: bool,
     pub roles: Roles,
     pub unit_roles: UnitRoles,
-    /// Whether the caller is anonymous.
-    pub is_guest: bool,
+    pub is_anonymous: bool,
     /// When the token was issued, in seconds since the Unix epoch.
     pub issued_at_s: u64,
     /// When the token expires, in seconds since the Unix epoch.
@@ -43,39 +42,38 @@ pub struct Caller {
 pub struct Identified(pub Option<Caller>);
 
 impl Caller {
-    /// The caller named by the headers, or by a WebSocket's query. Every caller may bid, buy and host, and
-    /// may claim further roles.
+    /// The caller named by the headers, or by a WebSocket's query. They may claim any role.
     pub(crate) fn from_trusted(
         headers: &HeaderMap,
         query_user: Option<&str>,
         address: IpAddr,
+        app_roles: &[Role],
     ) -> Option<Self> {
         let named = match headers.get(USER_HEADER) {
             Some(value) => value.to_str().ok()?,
             None => query_user?,
         };
         let user = UserId(Uuid::try_parse(named.trim()).ok()?);
-        Some(Self::known(user, Roles::default(), 0, None, address).with_claimed_roles(headers))
+        let caller = Self::known(user, Roles::default(), 0, None, address);
+        Some(caller.with_claimed_roles(headers, app_roles))
     }
 
     /// The manager for an admin request that claims no user and no role. The CLI claims the same ID.
     pub(crate) fn default_operator(headers: &HeaderMap, address: IpAddr) -> Option<Self> {
         const OPERATOR: UserId = UserId(Uuid::from_u128(0x0e7a_7042_0000_4000_8000_0000_0000_0001));
-        let mut roles = Roles::default();
-        roles.insert(Role::Manager);
+        let roles = Roles::new(&[Role::MANAGER]);
         let has_claim = headers.contains_key(USER_HEADER) || headers.contains_key(ROLES_HEADER);
         (!has_claim).then(|| Self::known(OPERATOR, roles, 0, None, address))
     }
 
     /// Adds the default roles of mode `trusted` and the roles that the headers claim.
-    pub(super) fn with_claimed_roles(self, headers: &HeaderMap) -> Self {
+    pub(super) fn with_claimed_roles(self, headers: &HeaderMap, app_roles: &[Role]) -> Self {
         let named = headers
             .get(ROLES_HEADER)
             .and_then(|value| value.to_str().ok())
             .unwrap_or_default();
-        let mut roles = Roles::of(named.split(',').map(str::trim)).and(self.roles);
-        roles.insert(Role::Bidder);
-        roles.insert(Role::Host);
+        let claimed = Roles::of(named.split(',').map(str::trim), app_roles);
+        let roles = claimed.and(self.roles).and(Roles::TRUSTED);
         Self {
             session: self.session,
             ..Self::known(
@@ -97,10 +95,10 @@ impl Caller {
     ) -> Self {
         Self {
             user,
-            is_manager: roles.has(Role::Manager) || roles.has(Role::Admin),
+            is_manager: roles.has(Role::MANAGER) || roles.has(Role::ADMIN),
             roles,
             unit_roles: UnitRoles::default(),
-            is_guest: false,
+            is_anonymous: false,
             issued_at_s,
             expires_at_s,
             address,
@@ -111,16 +109,16 @@ impl Caller {
     }
 
     /// An anonymous caller. The ID must be unique, so that the caller owns nothing.
-    pub(crate) fn guest(id: Uuid, address: IpAddr) -> Self {
+    pub(crate) fn anonymous(id: Uuid, address: IpAddr) -> Self {
         Self {
-            is_guest: true,
+            is_anonymous: true,
             ..Self::known(UserId(id), Roles::default(), 0, None, address)
         }
     }
 
-    /// Whether the caller's roles give them rights over the events, auctions and sales that they host.
+    /// Whether the caller's roles give them rights over the entities that they host.
     pub(crate) fn may_host(self) -> bool {
-        self.is_manager || self.roles.has(Role::Host)
+        self.is_manager || self.roles.has(Role::HOST)
     }
 
     /// The caller as the domains know them.
@@ -129,7 +127,7 @@ impl Caller {
             user: self.user,
             is_manager: self.is_manager,
             lacks_host_role: !self.may_host(),
-            lacks_second_factor: self.withheld.has(Role::NamedStaff),
+            lacks_second_factor: self.withheld.has(Role::NAMED_STAFF),
         }
     }
 }
@@ -144,13 +142,13 @@ mod tests {
     fn a_trusted_caller_is_a_uuid_with_roles() {
         let mut headers = HeaderMap::new();
         let from = |headers: &HeaderMap, query: Option<&str>| {
-            Caller::from_trusted(headers, query, Ipv4Addr::LOCALHOST.into())
+            Caller::from_trusted(headers, query, Ipv4Addr::LOCALHOST.into(), &[])
         };
         let id = "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69";
         assert_eq!(from(&headers, None), None);
         assert_eq!(from(&headers, Some("me")), None);
         let plain = from(&headers, Some(id)).expect("known");
-        assert!(!plain.is_manager && plain.roles.has(Role::Bidder));
+        assert!(!plain.is_manager && plain.roles == Roles::of(["bidder", "host"].into_iter(), &[]));
         headers.insert(USER_HEADER, id.parse().expect("header"));
         headers.insert(ROLES_HEADER, "host, manager".parse().expect("header"));
         assert!(from(&headers, None).is_some_and(|c| c.is_manager));

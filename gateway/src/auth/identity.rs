@@ -43,6 +43,7 @@ pub struct Identity {
     sessions: Option<Arc<dyn SessionTokens>>,
     /// Empty in mode `trusted`, where callers name their own roles.
     pub second_factor: Policy,
+    app_roles: &'static [Role],
     pub(crate) unit_roles: UnitRoleSets,
     tickets: WsTickets,
     revocations: RevocationList,
@@ -64,7 +65,8 @@ impl Identity {
     pub(crate) fn new(
         mode: &Mode,
         gateway: &GatewaySettings,
-        (issuers, is_loopback): (TokenIssuers, bool),
+        (issuers, app_roles): (TokenIssuers, &'static [Role]),
+        is_loopback: bool,
         grid: &Grid,
     ) -> Result<Self, KeysError> {
         let settings = &gateway.identity;
@@ -81,6 +83,7 @@ impl Identity {
                     settings,
                     own_key.as_ref(),
                     issuers.restricted,
+                    app_roles,
                 )?),
                 ConfidentialClient::new(settings)?,
             ),
@@ -94,6 +97,7 @@ impl Identity {
             verifier,
             client,
             sessions: issuers.sessions,
+            app_roles,
             unit_roles: UnitRoleSets::default(),
             tickets: WsTickets::new(settings.ticket_life_s),
             revocations: RevocationList::new(grid, settings),
@@ -240,7 +244,7 @@ impl Identity {
         address: IpAddr,
     ) -> Result<Option<Caller>, Failure> {
         if self.trusts_headers(headers) {
-            let caller = Caller::from_trusted(headers, None, address);
+            let caller = Caller::from_trusted(headers, None, address, self.app_roles);
             return Ok(caller.map(|caller| self.with_unit_roles(caller, headers, None)));
         }
         match Bearer::of(headers) {
@@ -248,7 +252,10 @@ impl Identity {
             Bearer::Token(token) => {
                 let caller = self.authenticate_token(token, address).await?;
                 Ok(Some(match self.is_trusted() {
-                    true => self.with_unit_roles(caller.with_claimed_roles(headers), headers, None),
+                    true => {
+                        let caller = caller.with_claimed_roles(headers, self.app_roles);
+                        self.with_unit_roles(caller, headers, None)
+                    }
                     false => caller,
                 }))
             }
@@ -274,7 +281,9 @@ impl Identity {
         let mut by_header = None;
         if !self.trusts_headers(headers) {
             by_header = self.authenticate(headers, address).await?;
-        } else if let Some(caller) = Caller::from_trusted(headers, parameter("user_id"), address) {
+        } else if let Some(caller) =
+            Caller::from_trusted(headers, parameter("user_id"), address, self.app_roles)
+        {
             return Ok(self.with_unit_roles(caller, headers, parameter("unit_roles")));
         } else if parameter("ticket").is_none() {
             return Err(self.unauthenticated());
@@ -297,7 +306,9 @@ impl Identity {
                 record_login("session_opened", &caller);
                 Ok(caller)
             }
-            None if self.guests_may_watch => Ok(Caller::guest(Uuid::from_u128(random()?), address)),
+            None if self.guests_may_watch => {
+                Ok(Caller::anonymous(Uuid::from_u128(random()?), address))
+            }
             None => Err(self.unauthenticated()),
         }
     }
@@ -334,7 +345,7 @@ impl Identity {
     /// As for [`Self::authenticate`], and `forbidden` for another user's token.
     pub async fn renew(&self, caller: Caller, token: &str) -> Result<Caller, Failure> {
         let renewed = self.authenticate_token(token, caller.address).await?;
-        if caller.is_guest || renewed.user != caller.user {
+        if caller.is_anonymous || renewed.user != caller.user {
             let text = "a connection cannot change its user: open a new connection";
             let failure = Failure::new(ErrorCode::Forbidden, text);
             self.audit
@@ -343,7 +354,7 @@ impl Identity {
         }
         record_login("session_renewed", &renewed);
         Ok(match self.is_trusted() {
-            true => renewed.with_claimed_roles(&HeaderMap::new()),
+            true => renewed.with_claimed_roles(&HeaderMap::new(), &[]),
             false => renewed,
         })
     }
@@ -398,15 +409,15 @@ impl Identity {
         let is_withheld = |caller: &Caller| {
             authorisation::allows(action, Some(&second_factor::unrestricted(caller)), false)
         };
-        let failure = match caller.filter(|caller| !caller.is_guest) {
+        let failure = match caller.filter(|caller| !caller.is_anonymous) {
             None => self.unauthenticated(),
             Some(caller) if is_withheld(caller) => second_factor::explain(Failure::new(
                 ErrorCode::Forbidden,
                 action.who.denial_message(),
             )),
             Some(caller) => {
-                let (text, reason) = match caller.roles.has(Role::Holder) && action.who.has_buyers()
-                {
+                let needs_code = caller.roles.has(Role::HOLDER) && action.who.includes_guests();
+                let (text, reason) = match needs_code {
                     true => (
                         "a link shows tickets: to do more, type the code that POST /v1/guests/code sends",
                         "code_needed",

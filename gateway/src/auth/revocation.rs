@@ -41,7 +41,8 @@ impl RevocationList {
 
     pub(super) fn refuses(&self, caller: &Caller) -> bool {
         let mut subjects = [caller.user.0].into_iter().chain(caller.session);
-        !caller.is_guest && subjects.any(|subject| self.is_revoked_at(subject, caller.issued_at_s))
+        !caller.is_anonymous
+            && subjects.any(|subject| self.is_revoked_at(subject, caller.issued_at_s))
     }
 
     /// Whether a token issued to this user or session at this time is revoked.

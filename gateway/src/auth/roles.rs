@@ -1,69 +1,76 @@
-//! The roles that tokens grant.
+//! The roles that tokens grant: the gateway's own, those that the SDK names, and the application's.
+//!
+//! The SDK's roles and the settings that name them are released, so they also work on a grid without applications. That list is
+//! closed: an application adds its roles through [`crate::application::ApiApplication::roles`].
+
+use processing_unit::units::Role as SdkRole;
 
 /// A role of a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u16)]
-pub enum Role {
-    /// Bids and buys.
-    Bidder = 1,
-    /// A guest without an account: buys seats, and cannot bid.
-    Buyer = 256,
-    /// Offers auctions and events, and runs their own.
-    Host = 2,
-    /// Runs all hosts' auctions and events.
-    Manager = 4,
-    /// A manager who can also revoke sessions.
-    Admin = 8,
-    /// Confirms the payment of holds. Typically a shop's server.
-    Cashier = 64,
-    /// Checks tickets in at the doors.
-    Steward = 128,
-    /// A guest who came by an emailed link: can view and print their tickets.
-    Holder = 512,
-    /// The rights of the named staff of events, sales and desks. The domains grant them, so no token has this role: it appears only
-    /// among the roles that are withheld for lack of a second factor.
-    NamedStaff = 1024,
+pub struct Role {
+    /// The role's name in a token.
+    pub name: &'static str,
+    bit: u32,
 }
 
 impl Role {
-    /// The roles that a token can have.
-    const ALL: [Self; 8] = [
-        Self::Bidder,
-        Self::Buyer,
-        Self::Host,
-        Self::Manager,
-        Self::Admin,
-        Self::Cashier,
-        Self::Steward,
-        Self::Holder,
-    ];
+    /// Has rights over the entities that they created.
+    pub const HOST: Self = Self::sdk(SdkRole::Host);
+    /// Has rights over all hosts' entities.
+    pub const MANAGER: Self = Self::sdk(SdkRole::Manager);
+    /// A manager who can also revoke sessions.
+    pub const ADMIN: Self = Self::sdk(SdkRole::Admin);
+    /// A guest who came by an emailed link: reads their own data, and is otherwise anonymous.
+    pub const HOLDER: Self = Self::new("holder", 14);
+    /// The rights of users whom an entity names as its staff. The domains grant them, so no token has this role: it appears only
+    /// among the roles that are withheld for lack of a second factor.
+    pub const NAMED_STAFF: Self = Self::new("staff", 15);
 
-    /// The role's name in a token.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Bidder => "bidder",
-            Self::Buyer => "buyer",
-            Self::Host => "host",
-            Self::Manager => "manager",
-            Self::Admin => "admin",
-            Self::Cashier => "cashier",
-            Self::Steward => "steward",
-            Self::Holder => "holder",
-            Self::NamedStaff => "staff",
-        }
+    const fn new(name: &'static str, bit: u32) -> Self {
+        Self { name, bit }
+    }
+
+    /// A role that deployed units and spaces can require too.
+    pub const fn sdk(role: SdkRole) -> Self {
+        Self::new(role.name(), role as u32)
+    }
+
+    /// An application's role. `number` is unique among its staff roles, or among its others. Staff have their own quotas.
+    pub const fn application(name: &'static str, number: u32, is_staff: bool) -> Self {
+        assert!(number < 8, "a set has eight bits for each kind of role");
+        Self::new(name, number + if is_staff { 24 } else { 16 })
     }
 }
 
-/// A set of roles. Unknown role names are ignored.
+/// A set of roles.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Roles(pub u16);
+pub struct Roles(pub(super) u32);
 
 impl Roles {
-    pub fn of<'a>(names: impl Iterator<Item = &'a str>) -> Self {
+    /// The roles of every caller in mode `trusted`.
+    pub(super) const TRUSTED: Self = Self::new(&[Role::sdk(SdkRole::Bidder), Role::HOST]);
+    /// The staff roles other than host, manager and admin.
+    pub(super) const OTHER_STAFF: Self = Self(0xff << 24).and(Self::new(&[
+        Role::sdk(SdkRole::Cashier),
+        Role::sdk(SdkRole::Steward),
+    ]));
+
+    pub const fn new(roles: &[Role]) -> Self {
+        match roles {
+            [] => Self(0),
+            [first, rest @ ..] => Self(1 << first.bit).and(Self::new(rest)),
+        }
+    }
+
+    /// The roles with these names. Unknown names are ignored.
+    pub fn of<'a>(names: impl Iterator<Item = &'a str>, app_roles: &[Role]) -> Self {
+        // No token grants `anyone` or `user`.
+        let [_, _, granted @ ..] = SdkRole::ALL;
         let mut roles = Self::default();
         for name in names {
-            let found = Role::ALL.into_iter().find(|role| role.as_str() == name);
-            if let Some(role) = found {
+            let built_in = granted.into_iter().map(Role::sdk).chain([Role::HOLDER]);
+            let mut known = built_in.chain(app_roles.iter().copied());
+            if let Some(role) = known.find(|role| role.name == name) {
                 roles.insert(role);
             }
         }
@@ -71,20 +78,26 @@ impl Roles {
     }
 
     pub fn insert(&mut self, role: Role) {
-        self.0 |= role as u16;
+        self.0 |= 1 << role.bit;
     }
 
     /// The union of both sets.
-    pub(crate) fn and(self, others: Self) -> Self {
+    pub(crate) const fn and(self, others: Self) -> Self {
         Self(self.0 | others.0)
     }
 
     pub fn has(self, role: Role) -> bool {
-        self.0 & role as u16 != 0
+        self.0 & (1 << role.bit) != 0
     }
 
-    /// Whether the set is exactly one of the roles that a guest can have.
-    pub fn is_guest_role(self) -> bool {
-        self.0 == Role::Buyer as u16 || self.0 == Role::Holder as u16
+    /// Whether the set has a staff role other than host, manager and admin.
+    pub fn has_other_staff_role(self) -> bool {
+        self.0 & Self::OTHER_STAFF.0 != 0
+    }
+
+    /// Whether these are the roles of a user without an account.
+    pub(crate) fn is_guest(self) -> bool {
+        let has = |role| self.has(Role::sdk(role));
+        self.has(Role::HOLDER) || (has(SdkRole::Buyer) && !has(SdkRole::Bidder))
     }
 }

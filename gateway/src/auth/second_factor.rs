@@ -4,6 +4,7 @@
 //! tokens that are already issued.
 
 use grid_config::ProtectedRole;
+use processing_unit::units::Role as SdkRole;
 
 use super::caller::Caller;
 use super::roles::{Role, Roles};
@@ -19,15 +20,15 @@ impl Policy {
         let mut roles = Roles::default();
         for role in protected {
             roles.insert(match role {
-                ProtectedRole::Manager => Role::Manager,
-                ProtectedRole::Host => Role::Host,
-                ProtectedRole::Cashier => Role::Cashier,
-                ProtectedRole::Steward => Role::Steward,
-                ProtectedRole::Staff => Role::NamedStaff,
+                ProtectedRole::Manager => Role::MANAGER,
+                ProtectedRole::Host => Role::HOST,
+                ProtectedRole::Cashier => Role::sdk(SdkRole::Cashier),
+                ProtectedRole::Steward => Role::sdk(SdkRole::Steward),
+                ProtectedRole::Staff => Role::NAMED_STAFF,
             });
         }
-        if roles.has(Role::Manager) {
-            roles.insert(Role::Admin);
+        if roles.has(Role::MANAGER) {
+            roles.insert(Role::ADMIN);
         }
         Self(roles)
     }
@@ -42,9 +43,10 @@ impl Policy {
             return caller;
         }
         // Only the domains know their staff, so any caller may be among them.
-        let withheld = Roles(self.0.0 & (caller.roles.0 | Role::NamedStaff as u16));
+        let withheld =
+            Roles(self.0.0 & (caller.roles.0 | const { Roles::new(&[Role::NAMED_STAFF]).0 }));
         Caller {
-            is_manager: caller.is_manager && !self.protects(Role::Manager),
+            is_manager: caller.is_manager && !self.protects(Role::MANAGER),
             roles: Roles(caller.roles.0 & !withheld.0),
             withheld,
             ..caller

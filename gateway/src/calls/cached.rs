@@ -66,7 +66,7 @@ pub(super) async fn serve<'a>(
     if let Some(response) = hit() {
         return Ok(response);
     }
-    let visitor = Caller::guest(Uuid::from_u128(shared.edge.rng.unique()), by.caller.address);
+    let visitor = Caller::anonymous(Uuid::from_u128(shared.edge.rng.unique()), by.caller.address);
     let queried_at = Instant::now();
     let public = run(Requester {
         caller: visitor,
@@ -79,7 +79,7 @@ pub(super) async fn serve<'a>(
     drop(lock);
     match public {
         // Staff see a draft that visitors do not.
-        Err(failure) if failure.code == ErrorCode::NotFound && !by.caller.is_guest => {
+        Err(failure) if failure.code == ErrorCode::NotFound && !by.caller.is_anonymous => {
             run(by)?.await
         }
         result => result,

@@ -189,7 +189,7 @@ impl Call {
             number: 0,
             action: Action {
                 // The log of rejections has one name for all public reads.
-                name: if who == Permission::Watcher {
+                name: if who == Permission::PublicByDefault {
                     Action::WATCH.name
                 } else {
                     name
@@ -429,7 +429,7 @@ impl Call {
             RawRequest::Message(json) => (Place::Envelope, json, Vec::new()),
         };
         // Calls that take unknown fields leave the name `user` to their clients.
-        let is_personal = matches!(self.permission(), Permission::Known | Permission::Owner)
+        let is_personal = matches!(self.permission(), Permission::LoggedIn | Permission::Owner)
             && (*denies_unknown || !self.takes_input());
         let effective = EffectiveRequest {
             path: &path,

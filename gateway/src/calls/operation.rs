@@ -33,7 +33,7 @@ impl Requester<'_> {
 
     /// The user whose own objects are marked in responses.
     pub fn viewer(&self) -> Option<UserId> {
-        (!self.caller.is_guest).then_some(self.caller.user)
+        (!self.caller.is_anonymous).then_some(self.caller.user)
     }
 
     /// The viewer, if their roles let them see the private fields of the entities that they host.

@@ -193,7 +193,7 @@ impl Session {
                 ..
             } if *kind != units::TOPIC => {
                 let kind = self.shared.calls.topic(kind);
-                let who = kind.map_or(Permission::Known, |kind| kind.who);
+                let who = kind.map_or(Permission::LoggedIn, |kind| kind.who);
                 (
                     Action {
                         name: "watch_own",

@@ -325,7 +325,7 @@ impl Edge {
             Some(_) => None,
             None => Some(self.slot(caller.address)?),
         };
-        if caller.is_guest {
+        if caller.is_anonymous {
             let slot = forwarded.as_ref().or(peer.slot.as_deref());
             let limiters = slot.map(|slot| Arc::clone(slot.limiters()));
             let limit = self.address_requests;
@@ -410,7 +410,8 @@ mod tests {
         let edge = edge(|_| ());
         let logged_out = |from: &str| {
             let from = address(from);
-            let mut users = (0..5_000).map(|number| Caller::guest(Uuid::from_u128(number), from));
+            let mut users =
+                (0..5_000).map(|number| Caller::anonymous(Uuid::from_u128(number), from));
             users.position(|user| edge.logout(&user).is_err())
         };
         assert_eq!(logged_out("192.0.2.1"), Some(1_000));

@@ -14,7 +14,7 @@ use super::misplaced::{self, EffectiveRequest, KnownFields, Place};
 use super::pace::{Pace, UpdatesPerS};
 use super::space::WatchRequest;
 use super::text::Text;
-use super::topic::Topic;
+use super::topic::{IdField, Topic};
 use crate::calls::{self, Call, CallTable, RawRequest};
 use crate::failure::Failure;
 use crate::grid::check_key;
@@ -354,8 +354,8 @@ impl<'a> Fields<'a> {
     fn topic(&self, table: &CallTable) -> Result<Topic, String> {
         let named = self.topic.as_ref().map(Text::as_str);
         match (self.auction_id, self.event_id, named) {
-            (Some(id), None, None) => Ok(Topic::Auction(id)),
-            (None, Some(id), None) => Ok(Topic::Event(id)),
+            (Some(id), None, None) => Ok(Topic::ByField(IdField::AuctionId, id)),
+            (None, Some(id), None) => Ok(Topic::ByField(IdField::EventId, id)),
             (None, None, Some(units::TOPIC)) => {
                 let key = self.entity()?.map(|entity| entity.key).or(self.topic_id);
                 Ok(Topic::Declared(units::TOPIC, required(key, "entity")?))

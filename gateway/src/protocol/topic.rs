@@ -8,11 +8,17 @@ pub const OWN: &str = "own";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Topic {
-    /// The released protocol names this and the next kind by fields of their own. Only the application serves them.
-    Auction(Uuid),
-    Event(Uuid),
+    /// An application's topic that messages name by an ID field alone, without `topic`.
+    ByField(IdField, Uuid),
     /// A topic of a declared domain: its kind and its entity's ID.
     Declared(&'static str, Uuid),
+}
+
+/// The released protocol's fields that name a topic. The list is closed: a new kind of topic is a [`crate::calls::TopicKind`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum IdField {
+    AuctionId,
+    EventId,
 }
 
 /// The message fields that identify a topic. `own` has no ID, because released clients expect none.
@@ -29,7 +35,7 @@ impl Topic {
     /// The ID of the topic's entity.
     pub const fn id(self) -> Uuid {
         match self {
-            Self::Auction(id) | Self::Event(id) | Self::Declared(_, id) => id,
+            Self::ByField(_, id) | Self::Declared(_, id) => id,
         }
     }
 
@@ -48,8 +54,8 @@ impl Topic {
 
     pub(super) fn fields(self) -> TopicFields {
         match self {
-            Self::Auction(auction_id) => TopicFields::Auction { auction_id },
-            Self::Event(event_id) => TopicFields::Event { event_id },
+            Self::ByField(IdField::AuctionId, auction_id) => TopicFields::Auction { auction_id },
+            Self::ByField(IdField::EventId, event_id) => TopicFields::Event { event_id },
             Self::Declared(OWN, _) => TopicFields::Own { topic: OWN },
             Self::Declared(topic, topic_id) => TopicFields::Declared { topic, topic_id },
         }

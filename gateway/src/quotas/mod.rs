@@ -123,11 +123,10 @@ pub fn is_hosting_open(shared: &Shared) -> bool {
 
 impl Class {
     pub fn by_token(shared: &Shared, caller: Caller) -> Self {
-        let has = |role| caller.roles.has(role);
-        let is_host = has(Role::Host) && !is_hosting_open(shared);
-        if caller.is_manager || is_host || has(Role::Cashier) || has(Role::Steward) {
+        let is_host = caller.roles.has(Role::HOST) && !is_hosting_open(shared);
+        if caller.is_manager || is_host || caller.roles.has_other_staff_role() {
             Self::Staff
-        } else if caller.is_guest || has(Role::Holder) || (has(Role::Buyer) && !has(Role::Bidder)) {
+        } else if caller.is_anonymous || caller.roles.is_guest() {
             Self::Guest
         } else {
             Self::Account
@@ -258,7 +257,7 @@ impl Quotas {
         let (account, network) = (caller.user.0.as_u128(), network_of(caller.address));
         let recipient = usage.recipient.map(|recipient| recipient.as_u128());
         let debits = [
-            debit(Scope::Account, account, 0, limits.account).filter(|_| !caller.is_guest),
+            debit(Scope::Account, account, 0, limits.account).filter(|_| !caller.is_anonymous),
             recipient.and_then(|recipient| debit(Scope::Recipient, recipient, 0, per_recipient)),
             debit(Scope::Address, network, class as u64, limits.address),
             debit(Scope::Total, 0, class as u64, limits.total),
@@ -370,8 +369,8 @@ mod tests {
     #[test]
     fn each_unit_has_its_own_quota_with_room_for_thousands_of_long_commands() {
         let (quotas, settings) = (Quotas::new(7), QuotaSettings::default());
-        let mut caller = Caller::guest(Uuid::nil(), IpAddr::from([192, 0, 2, 1]));
-        caller.is_guest = false;
+        let mut caller = Caller::anonymous(Uuid::nil(), IpAddr::from([192, 0, 2, 1]));
+        caller.is_anonymous = false;
         let saves = |unit, hourly| {
             let usage = Usage {
                 unit: UnitQuota::new(unit, hourly),

@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 
 use super::access::Access;
 use super::views::{ReadReply, SpaceDeleted, SpaceEntry, SpaceFound, SpaceLease, SpaceWritten};
-use crate::calls::Permission::Watcher;
+use crate::calls::Permission::PublicByDefault;
 use crate::calls::{
     Call, CallContext, CallResponse, CallResult, Decoded, Input, RawRequest, Serve,
 };
@@ -42,7 +42,7 @@ pub(super) fn single_entry_calls() -> Vec<Call> {
         Call::with_reader(
             READ,
             (Method::GET, "/v1/space-reads"),
-            Watcher,
+            PublicByDefault,
             read,
             decode,
         )
@@ -97,7 +97,7 @@ pub(super) fn command<S: Input, A: CallResponse>(
     summary: &'static str,
     serve: impl for<'a> Serve<'a, (), S, A>,
 ) -> Call {
-    Call::with_reader(name, (Method::POST, path), Watcher, serve, decode)
+    Call::with_reader(name, (Method::POST, path), PublicByDefault, serve, decode)
         .quota(Quota::PerUnit)
         .described_as(summary)
         .body_limit(REQUEST_BYTES_MAX)

@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::access::Access;
 use super::views::{ENTRY_OVERHEAD_BYTES, SpaceEntry};
-use crate::calls::Permission::Watcher;
+use crate::calls::Permission::PublicByDefault;
 use crate::calls::{Call, CallContext, Cost, Decoded, RawRequest};
 use crate::failure::Failure;
 use crate::grid::scatter::{Coverage, Partial, share_of};
@@ -31,7 +31,7 @@ pub(super) fn call() -> Call {
     Call::with_reader(
         QUERY,
         (Method::GET, "/v1/space-queries"),
-        Watcher,
+        PublicByDefault,
         serve,
         decode,
     )

@@ -136,7 +136,7 @@ mod tests {
     const ID: uuid::Uuid = uuid::Uuid::from_u128(1);
 
     fn outlet() -> Arc<Outlet> {
-        let (outlet, topic) = (Arc::new(Outlet::detached(16)), Topic::Auction(ID));
+        let (outlet, topic) = (Arc::new(Outlet::detached(16)), Topic::Declared("chat", ID));
         assert!(outlet.begin(topic));
         let start = Cursor::after_entry(PartitionId(0), 0);
         outlet.opened(topic, start).expect("current");
@@ -150,7 +150,7 @@ mod tests {
         Dispatch {
             delivery: Delivery::new(
                 (
-                    Topic::Auction(ID),
+                    Topic::Declared("chat", ID),
                     Cursor::after_entry(PartitionId(0), index),
                 ),
                 index.to_string().as_bytes(),

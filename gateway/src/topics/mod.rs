@@ -21,10 +21,10 @@ mod follower;
 pub(crate) mod freshness;
 mod hub;
 mod outlet;
-pub mod past;
 pub(crate) mod rankings;
 mod readmission;
 pub mod registry;
+pub mod resume;
 pub mod ring;
 pub mod source;
 pub(crate) mod spaces;
@@ -38,5 +38,5 @@ mod units;
 
 pub use hub::Hub;
 pub use outlet::{EndReason, Outlet};
-pub(crate) use past::ResumeRequest;
+pub(crate) use resume::ResumeRequest;
 pub use subscribe::{Opening, Subscriber};

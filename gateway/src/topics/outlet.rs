@@ -393,7 +393,7 @@ mod tests {
 
     use super::*;
 
-    const TOPIC: Topic = Topic::Auction(Uuid::nil());
+    const TOPIC: Topic = Topic::Declared("chat", Uuid::nil());
 
     fn at(index: u64) -> Cursor {
         Cursor::after_entry(PartitionId(0), index)
@@ -541,7 +541,7 @@ mod tests {
     #[test]
     fn a_queue_takes_one_state_update_of_each_topic() {
         let outlet = Outlet::detached(16);
-        let topics = [1, 2].map(|id| Topic::Event(Uuid::from_u128(id)));
+        let topics = [1, 2].map(|id| Topic::Declared("game", Uuid::from_u128(id)));
         for topic in topics {
             assert!(outlet.begin(topic));
             outlet.opened(topic, at(0)).expect("current");

@@ -462,18 +462,18 @@ mod tests {
         for number in 0..IDLE_TOPICS_MAX as u128 + 2 {
             let id = Uuid::from_u128(100 + number);
             registry.register(
-                (Topic::Auction(id), None),
+                (Topic::Declared("chat", id), None),
                 (key, Pace::Immediate),
                 false,
                 Arc::new(Outlet::detached(16)),
             );
-            registry.unregister(Topic::Auction(id), key);
+            registry.unregister(Topic::Declared("chat", id), key);
         }
         assert_eq!(registry.streams.len(), IDLE_TOPICS_MAX);
         assert!(
             !registry
                 .streams
-                .contains_key(&Topic::Auction(Uuid::from_u128(100)))
+                .contains_key(&Topic::Declared("chat", Uuid::from_u128(100)))
         );
     }
 }

@@ -171,7 +171,11 @@ mod tests {
 
     fn ring_event(index: u64) -> RingEvent {
         RingEvent {
-            shared: Delivery::new((Topic::Auction(Uuid::nil()), at(index)), b"", IfSlow::Wait),
+            shared: Delivery::new(
+                (Topic::Declared("chat", Uuid::nil()), at(index)),
+                b"",
+                IfSlow::Wait,
+            ),
             own: None,
             update: None,
         }

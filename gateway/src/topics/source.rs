@@ -11,7 +11,7 @@ use processing_unit::NoApps;
 
 use super::codec::EventCodec;
 use super::hub::Hub;
-use super::past::SubscriptionStart;
+use super::resume::SubscriptionStart;
 use super::subscribe::{Opening, Subscriber};
 use crate::failure::{Failure, Pending};
 use crate::protocol::topic::Topic;
@@ -25,7 +25,7 @@ pub trait TopicSource: Debug + Send + Sync {
         hub: &'a Hub,
         subscriber: &'a Subscriber,
         topic: Topic,
-        past: SubscriptionStart,
+        start: SubscriptionStart,
     ) -> Pending<'a, Opening>;
 
     /// The log position that a read reflects. During a rolling upgrade, nodes of older releases must be able to answer the query.

@@ -16,7 +16,7 @@ use processing_unit::{Currency, UserId, units};
 use super::codec::EventContext;
 use super::hub::Hub;
 use super::outlet::Outlet;
-use super::past::{ClientCursor, Missed, ReplayError, ResumeRequest, SubscriptionStart, replay};
+use super::resume::{ClientCursor, Missed, ReplayError, ResumeRequest, SubscriptionStart, replay};
 use super::ring::replay_messages;
 use super::subscribers::SubscriberKey;
 use super::units::run_watch;
@@ -72,14 +72,14 @@ impl Hub {
         &self,
         subscriber: &Subscriber,
         topic: Topic,
-        past: &ResumeRequest,
+        start: &ResumeRequest,
     ) -> Result<Opening, Failure> {
-        let past = past.read(&self.grid, topic)?;
+        let start = start.read(&self.grid, topic)?;
         let opening = pin!(async {
             let _lease = self.follow_topic(topic).await?;
             match topic {
-                Topic::Declared(units::TOPIC, _) => self.open_unit(subscriber, topic, past).await,
-                _ => self.source.open(self, subscriber, topic, past).await,
+                Topic::Declared(units::TOPIC, _) => self.open_unit(subscriber, topic, start).await,
+                _ => self.source.open(self, subscriber, topic, start).await,
             }
         });
         self.unless_stale(self.grid.layout.partition_of(topic.id()), opening)
@@ -107,7 +107,7 @@ impl Hub {
         &self,
         subscriber: &Subscriber,
         topic: Topic,
-        past: SubscriptionStart,
+        start: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         let missing = || Failure::bad_request("`entity` is missing: write it as unit/type/id");
         let watch = subscriber.watch.as_deref().ok_or_else(missing)?;
@@ -124,7 +124,7 @@ impl Hub {
             .add_watcher(topic, subscriber.key, watch, position);
         let head = self.head(subscriber, topic, Pace::Immediate);
         let missed = |last_seen| self.missed((topic, None), last_seen, registered, subscriber);
-        let mut messages = match self.resume(head, past, missed).await? {
+        let mut messages = match self.resume(head, start, missed).await? {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
         };
@@ -139,13 +139,13 @@ impl Hub {
     pub async fn resume<F>(
         &self,
         head: SubscribedHead<'_>,
-        past: SubscriptionStart,
+        start: SubscriptionStart,
         missed: impl FnOnce(ClientCursor) -> F,
     ) -> Result<Resumed, Failure>
     where
         F: Future<Output = Result<Missed, ReplayError>>,
     {
-        match past {
+        match start {
             SubscriptionStart::NoCursor => return Ok(Resumed::NeedsSnapshot(Vec::new())),
             SubscriptionStart::Since(last_seen) => match missed(last_seen).await {
                 Ok((mut events, live_after)) => {

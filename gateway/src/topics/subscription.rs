@@ -297,7 +297,7 @@ mod tests {
 
     use super::*;
 
-    const TOPIC: Topic = Topic::Auction(Uuid::nil());
+    const TOPIC: Topic = Topic::Declared("chat", Uuid::nil());
 
     fn at(index: u64, seq: u32) -> Cursor {
         Cursor {
@@ -353,7 +353,7 @@ mod tests {
     fn subscriptions_and_their_buffers_are_bounded() {
         let mut subscriptions = Subscriptions::new(1, 2);
         assert!(subscriptions.begin(TOPIC));
-        assert!(!subscriptions.begin(Topic::Event(Uuid::nil())));
+        assert!(!subscriptions.begin(Topic::Declared("game", Uuid::nil())));
         assert!(subscriptions.begin(TOPIC), "anew");
         subscriptions.action_for(&delivery(1, 0), true);
         subscriptions.action_for(&delivery(2, 0), true);

@@ -29,20 +29,15 @@ pub(crate) fn identity(
     caller: &Caller,
     unit: &str,
 ) -> Result<UnitCaller, Failure> {
-    use units::Role as UnitRole;
+    use units::Role as SdkRole;
 
-    if caller.is_guest || caller.roles.has(Role::Holder) {
-        return Ok((None, Roles::from_iter([UnitRole::Anyone]), Vec::new()));
+    if caller.is_anonymous || caller.roles.has(Role::HOLDER) {
+        return Ok((None, Roles::from_iter([SdkRole::Anyone]), Vec::new()));
     }
-    let is_granted = |role: &UnitRole| match role {
-        UnitRole::Anyone | UnitRole::User => true,
-        UnitRole::Bidder => caller.roles.has(Role::Bidder),
-        UnitRole::Buyer => caller.roles.has(Role::Buyer),
-        UnitRole::Host => caller.roles.has(Role::Host),
-        UnitRole::Manager => caller.is_manager,
-        UnitRole::Admin => caller.roles.has(Role::Admin),
-        UnitRole::Cashier => caller.roles.has(Role::Cashier),
-        UnitRole::Steward => caller.roles.has(Role::Steward),
+    let is_granted = |role: &SdkRole| match role {
+        SdkRole::Anyone | SdkRole::User => true,
+        SdkRole::Manager => caller.is_manager,
+        _ => caller.roles.has(Role::sdk(*role)),
     };
     // Undeclared names are passed on too: the cached manifest may lack a role that the partition's version has.
     let mut own = shared
@@ -57,7 +52,7 @@ pub(crate) fn identity(
             "the token has more than {OWN_ROLES_MAX} roles of `{unit}`: grant only those that the unit declares"
         )));
     }
-    let roles = UnitRole::ALL.into_iter().filter(is_granted).collect();
+    let roles = SdkRole::ALL.into_iter().filter(is_granted).collect();
     Ok((Some(caller.user.0), roles, own))
 }
 

@@ -33,11 +33,11 @@ pub(super) const QUERY: &str = "unit_query";
 pub fn calls() -> Vec<Call> {
     let bytes_max = PAYLOAD_BYTES_MAX + (1 << 10);
     vec![
-        Call::with_reader(COMMAND, (Method::POST, "/v1/unit-commands"), Permission::Watcher, run_command, read)
+        Call::with_reader(COMMAND, (Method::POST, "/v1/unit-commands"), Permission::PublicByDefault, run_command, read)
             .quota(Quota::PerUnit)
             .described_as("Run a command of a deployed unit. The unit decides who may, and the form of input and output.")
             .body_limit(bytes_max),
-        Call::with_reader(QUERY, (Method::GET, "/v1/unit-queries"), Permission::Watcher, run_query, read)
+        Call::with_reader(QUERY, (Method::GET, "/v1/unit-queries"), Permission::PublicByDefault, run_query, read)
             .described_as("Run a query of a deployed unit. The unit decides who may, and the form of input and output.")
             .body_limit(bytes_max),
         find::call(),

@@ -10,6 +10,7 @@ pub mod grid;
 pub mod payments;
 pub mod protocol;
 pub mod purchases;
+pub mod roles;
 pub mod state;
 pub mod ticketing;
 pub mod topics;

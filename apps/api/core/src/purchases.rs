@@ -12,10 +12,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use gateway::Failure;
 use gateway::auth::Caller;
 use gateway::auth::authorisation::Action;
-use gateway::calls::{Permission, RawRequest};
+use gateway::calls::RawRequest;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use uuid::Uuid;
+
+use crate::roles::{BUYERS, PAYERS};
 
 /// The capacity of the buffer.
 const NOTES_MAX: usize = 200_000;
@@ -143,7 +145,7 @@ impl PurchaseLog {
         request: RawRequest<'_>,
         failure: &Failure,
     ) {
-        let known = caller.filter(|caller| !caller.is_guest);
+        let known = caller.filter(|caller| !caller.is_anonymous);
         if let Some(caller) = known.filter(|_| is_about_buying(action)) {
             let what = (event_in(request).unwrap_or_default(), Uuid::nil());
             self.note(caller, action.name, what, Some(failure));
@@ -181,7 +183,7 @@ pub(crate) fn event_in(request: RawRequest<'_>) -> Option<Uuid> {
 
 /// Whether the action buys, returns or transfers a purchase.
 fn is_about_buying(action: Action) -> bool {
-    matches!(action.who, Permission::Buyer | Permission::Payer)
+    matches!(action.who, BUYERS | PAYERS)
         || matches!(
             action.name,
             "check_out" | "leave_seats" | "give_back" | "pass_on"

@@ -113,7 +113,7 @@ pub(super) async fn request_code(
     let payer = match owner.filter(|_| device.is_some()) {
         Some(user) => Caller {
             user,
-            is_guest: false,
+            is_anonymous: false,
             ..caller
         },
         None => caller,

@@ -10,7 +10,7 @@ use app_rules::accounts::gift::{
 use app_rules::accounts::person::Person;
 use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
 use app_rules::{EventId, Money, TicketId, UserId};
-use gateway::calls::Permission::{Anybody, Known};
+use gateway::calls::Permission::{LoggedIn, Public};
 use gateway::calls::{Call, CallContext, Cost};
 use gateway::quotas::{Meter, Quota};
 use gateway::{Failure, Shared};
@@ -27,15 +27,15 @@ const PAGE_BYTES_MAX: usize = 200;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        query_with("whom", "/v1/whom", Known, find_recipient)
+        query_with("whom", "/v1/whom", LoggedIn, find_recipient)
             .alias("find_recipient", "/v1/gifts/recipient"),
-        command_with("offer_gift", "/v1/gifts/offer", Known, offer)
+        command_with("offer_gift", "/v1/gifts/offer", LoggedIn, offer)
             .quota(Quota::Each(Meter::Transfers))
             .rate_cost(Cost::AllPartitions),
-        query_with("gifts", "/v1/gifts", Known, list)
+        query_with("gifts", "/v1/gifts", LoggedIn, list)
             .described_as("List the gifts that the caller has offered."),
         basic_command_with("withdraw_gift", "/v1/gifts/withdraw", withdraw),
-        query_with("gift", "/v1/gift", Anybody, show_gift),
+        query_with("gift", "/v1/gift", Public, show_gift),
         basic_command_with("take_gift", "/v1/gifts/take", take),
     ]
 }

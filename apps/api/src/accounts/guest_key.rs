@@ -7,8 +7,10 @@
 //! needs a code that is sent to the same address. Links can be revoked: each link carries the number of revocations
 //! before it.
 
+use app_api_core::roles::BUYER;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use gateway::auth::roles::Roles;
 use gateway::auth::tokens::issuers::RestrictedKey;
 use gateway::auth::{Caller, Role};
 use gateway::{ErrorCode, Failure, IdentityKey, IdentityPublicKey, TokenSpec};
@@ -111,7 +113,7 @@ impl GuestKey {
     pub(super) fn issue(&self, user: Uuid, role: Role, now_s: u64) -> Result<GuestLogin, Failure> {
         let order = TokenSpec {
             user,
-            roles: &[role.as_str().to_owned()],
+            roles: &[role.name.to_owned()],
             issued_at_s: now_s,
             life_s: LIFE_S,
         };
@@ -132,7 +134,8 @@ impl RestrictedKey for GuestKey {
     }
 
     fn may_sign_for(&self, caller: &Caller) -> bool {
-        self.is_guest(caller.user.0) && caller.roles.is_guest_role()
+        let has_only = |role| caller.roles == Roles::new(&[role]);
+        self.is_guest(caller.user.0) && (has_only(BUYER) || has_only(Role::HOLDER))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use app_api_core::roles::ROLES;
 use app_rules::UserId;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -195,7 +196,7 @@ impl SessionTokens for AccountKeys {
     fn verify(&self, token: &str, address: IpAddr) -> Result<Caller, TokenError> {
         let read = jsonwebtoken::decode::<Claims>(token, &self.checking, &self.validation);
         let claims = read.map_err(|error| TokenError::of(error.kind()))?.claims;
-        let roles = Roles::of(claims.roles.iter().map(String::as_str));
+        let roles = Roles::of(claims.roles.iter().map(String::as_str), ROLES);
         let user = UserId(claims.sub);
         Ok(Caller {
             session: Some(claims.sid),

@@ -100,7 +100,7 @@ pub(super) async fn log_in(
     // Otherwise an attacker could send a guest the login link of the attacker's account, and so take over the guest's
     // tickets.
     if sent.link.is_some() && shared.logins().is_guest(caller.user) {
-        caller.roles.insert(Role::Holder);
+        caller.roles.insert(Role::HOLDER);
     }
     shared.logins().accounts()?;
     shared.edge.charge_login_attempt(&caller)?;
@@ -274,10 +274,9 @@ async fn check_second_factor(
 
 async fn by_provider(shared: &Shared, caller: &Caller) -> Result<(UserId, Proof), Failure> {
     let none = || store::refused(Rejection::NoAccount {});
-    let is_staff = [Role::Host, Role::Cashier, Role::Steward].map(|role| caller.roles.has(role));
+    let is_staff = caller.roles.has(Role::HOST) || caller.roles.has_other_staff_role();
     // An account's token would lack the roles that the provider gives.
-    if caller.is_guest || caller.session.is_some() || caller.is_manager || is_staff.contains(&true)
-    {
+    if caller.is_anonymous || caller.session.is_some() || caller.is_manager || is_staff {
         return Err(none());
     }
     let link = store::naming(shared).await?.at_provider(caller.user);

@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use app_api_core::roles::BUYER;
 use app_rules::UserId;
 use gateway::auth::identity::now_s;
 use gateway::auth::tokens::issuers::TokenIssuers;
@@ -85,7 +86,7 @@ impl Logins {
             let text = "this is for people without an account: log in";
             return Err(Failure::new(ErrorCode::Forbidden, text));
         }
-        guests.issue(user.0, Role::Buyer, now_s())
+        guests.issue(user.0, BUYER, now_s())
     }
 
     /// Verifies an emailed link. The caller must check that it was not revoked.
@@ -106,7 +107,7 @@ impl Logins {
     /// # Errors
     /// `forbidden` if guests may not buy.
     pub(crate) fn read_only_login(&self, user: Uuid) -> Result<GuestLogin, Failure> {
-        self.guests()?.issue(user, Role::Holder, now_s())
+        self.guests()?.issue(user, Role::HOLDER, now_s())
     }
 
     /// Whether the user ID is a guest's. Emails to guests link back to their tickets.

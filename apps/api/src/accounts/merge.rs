@@ -33,7 +33,7 @@ pub(super) async fn mergeable_user(
     mail: Uuid,
 ) -> Result<Option<FormerUser>, Failure> {
     let (user, identity) = (caller.user, &shared.identity);
-    if caller.is_guest || caller.session.is_some() {
+    if caller.is_anonymous || caller.session.is_some() {
         return Ok(None);
     }
     let naming = store::naming(shared).await?;
@@ -41,7 +41,7 @@ pub(super) async fn mergeable_user(
         let parsed = address.and_then(|address| naming.mail(&address));
         parsed.is_some_and(|parsed| parsed.handle == mail)
     };
-    let (is_theirs, link) = if caller.roles.has(Role::Holder) {
+    let (is_theirs, link) = if caller.roles.has(Role::HOLDER) {
         let person = profile::of(shared.app_grid(), user).await?;
         (is_same_address(person.mail.or(person.new_mail)), None)
     } else if identity.is_trusted() || shared.logins().is_guest(user) {

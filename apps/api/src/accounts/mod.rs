@@ -42,41 +42,31 @@ mod staff;
 pub(crate) mod store;
 
 use app_api_core::calls::{basic_command_with, command_with, query_with};
-use gateway::calls::Permission::{Anybody, Known, Staff};
+use gateway::calls::Permission::{LoggedIn, Public, Staff};
 use gateway::calls::{Call, Cost};
 use gateway::quotas::{Meter, Quota};
 
 /// This module's entries in the table of calls.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        command_with(
-            "ask_code",
-            "/v1/accounts/code",
-            Anybody,
-            codes::request_code,
-        )
-        .quota(Quota::Messages)
-        .alias("request_code", "/v1/accounts/code"),
-        command_with("log_in", "/v1/accounts/login", Anybody, login::log_in).quota(Quota::Commands),
+        command_with("ask_code", "/v1/accounts/code", Public, codes::request_code)
+            .quota(Quota::Messages)
+            .alias("request_code", "/v1/accounts/code"),
+        command_with("log_in", "/v1/accounts/login", Public, login::log_in).quota(Quota::Commands),
         command_with(
             "passkey_challenge",
             "/v1/accounts/challenge",
-            Anybody,
+            Public,
             passkeys::challenge,
         )
         .quota(Quota::Commands),
-        command_with(
-            "renew_login",
-            "/v1/accounts/renew",
-            Anybody,
-            sessions::renew,
-        )
-        .quota(Quota::Commands),
-        query_with("account", "/v1/account", Known, sessions::account),
+        command_with("renew_login", "/v1/accounts/renew", Public, sessions::renew)
+            .quota(Quota::Commands),
+        query_with("account", "/v1/account", LoggedIn, sessions::account),
         command_with(
             "change_account",
             "/v1/account/change",
-            Known,
+            LoggedIn,
             changes::change,
         )
         .quota(Quota::Each(Meter::Records)),
@@ -84,7 +74,7 @@ pub(crate) fn calls() -> Vec<Call> {
         command_with(
             "accept_terms",
             "/v1/account/accept-terms",
-            Known,
+            LoggedIn,
             consent::accept,
         )
         .quota(Quota::Each(Meter::Records)),
@@ -92,21 +82,21 @@ pub(crate) fn calls() -> Vec<Call> {
         command_with(
             "confirm_totp",
             "/v1/account/totp/confirm",
-            Known,
+            LoggedIn,
             second_factor::confirm,
         )
         .quota(Quota::Each(Meter::Records)),
         command_with(
             "disable_totp",
             "/v1/account/totp/disable",
-            Known,
+            LoggedIn,
             second_factor::disable,
         )
         .quota(Quota::Each(Meter::Records)),
         command_with(
             "renew_recovery_codes",
             "/v1/account/recovery-codes",
-            Known,
+            LoggedIn,
             second_factor::renew_codes,
         )
         .quota(Quota::Each(Meter::Records)),

@@ -10,16 +10,16 @@ use super::pushes::SetPush;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        command::<Follow, Followed>("follow", "/v1/news/follow", Permission::Known)
+        command::<Follow, Followed>("follow", "/v1/news/follow", Permission::LoggedIn)
             .quota(Quota::Each(Meter::Records))
             .alias("follow", "/v1/notifications/follow"),
-        own_query::<OwnNotifications>("news", "/v1/news", Permission::Known, |user| {
+        own_query::<OwnNotifications>("news", "/v1/news", Permission::LoggedIn, |user| {
             person::Query::News { user }.into()
         })
         .alias("notifications", "/v1/notifications"),
         basic_command::<ReadNotifications, PersonSaved>("read_news", "/v1/news/read")
             .alias("read_notifications", "/v1/notifications/read"),
-        command_with("set_push", "/v1/news/push", Permission::Known, set_push)
+        command_with("set_push", "/v1/news/push", Permission::LoggedIn, set_push)
             .quota(Quota::Each(Meter::Records))
             .alias("set_push", "/v1/notifications/push"),
     ]

@@ -10,7 +10,7 @@ use app_api_core::calls::{
 use app_rules::accounts::person::{
     self, ConfirmMail, ForgetPerson, GiveConsent, Person, PersonQuery, PersonSaved, Subject,
 };
-use gateway::calls::Permission::{Known, Owner, Staff};
+use gateway::calls::Permission::{LoggedIn, Owner, Staff};
 use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
 use schemars::JsonSchema;
@@ -22,10 +22,10 @@ use crate::auctions::bidders;
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         query::<PersonQuery, Person>("person", "/v1/person", Owner),
-        command_with("set_person", "/v1/person/set", Known, set_person)
+        command_with("set_person", "/v1/person/set", LoggedIn, set_person)
             .quota(Quota::Each(Meter::Records)),
         basic_command_with("confirm_mail", "/v1/person/confirm-mail", confirm_mail),
-        command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", Known)
+        command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", LoggedIn)
             .quota(Quota::Each(Meter::Records)),
         basic_command_with("forget_person", "/v1/person/forget", forget_person),
         query_with(

@@ -113,7 +113,7 @@ pub(super) fn check_may_change(
     session_id: Uuid,
 ) -> Result<(), Failure> {
     let roles = account.roles.iter().copied().map(token_role);
-    let mut roles = roles.chain([Role::NamedStaff]);
+    let mut roles = roles.chain([Role::NAMED_STAFF]);
     let is_protected = roles.any(|role| shared.identity.second_factor.protects(role));
     if is_protected && account.has_second_factor() && !account.is_verified(session_id) {
         let text = "log in with a passkey of this account first; if all are lost, ask a manager for a reset";

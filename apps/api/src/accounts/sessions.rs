@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use app_api_core::roles::{BIDDER, CASHIER, STEWARD};
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::accounts::person::{Account, AccountCommand, Rejection, StaffRole};
 use app_rules::{LEVEL_ACCOUNTS, Moment, UserId};
@@ -60,10 +61,10 @@ pub(super) struct SessionTokens {
 
 pub(super) const fn token_role(role: StaffRole) -> Role {
     match role {
-        StaffRole::Host => Role::Host,
-        StaffRole::Manager => Role::Manager,
-        StaffRole::Cashier => Role::Cashier,
-        StaffRole::Steward => Role::Steward,
+        StaffRole::Host => Role::HOST,
+        StaffRole::Manager => Role::MANAGER,
+        StaffRole::Cashier => CASHIER,
+        StaffRole::Steward => STEWARD,
     }
 }
 
@@ -76,8 +77,8 @@ pub(super) fn tokens(
 ) -> Result<SessionTokens, Failure> {
     let given = account.roles.iter().filter(|_| user == key.user);
     let given = given.copied().map(token_role);
-    let roles = [Role::Bidder].into_iter().chain(given);
-    let roles = roles.map(|role| role.as_str().to_owned()).collect();
+    let roles = [BIDDER].into_iter().chain(given);
+    let roles = roles.map(|role| role.name.to_owned()).collect();
     let rights = (roles, account.is_verified(key.session_id));
     let issued_at_s = shared.identity.issuing_at_s(user).max(not_before_s);
     let (owner, session, secret) = (

@@ -7,11 +7,11 @@ use app_api_core::grid::SaleKind;
 use app_api_core::protocol::body::{AuctionBody, ItemBody};
 use app_api_core::protocol::misplaced_terms::misplaced_term;
 use app_api_core::protocol::view::OutcomeView;
+use app_api_core::roles::SELLERS;
 use app_rules::auctions::auction::{self, ItemChoice};
 use app_rules::{AuctionId, ItemId};
 use axum::http::Method;
 use gateway::Failure;
-use gateway::calls::Permission::Seller;
 use gateway::calls::{Call, CallContext, derived_bits};
 use gateway::quotas::{Meter, Quota};
 use grid_core::Slot;
@@ -24,12 +24,12 @@ use super::terms::{new_auction, new_item};
 pub(crate) fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
     vec![
-        Call::command("create_item", post("/v1/items"), Seller, create_item)
+        Call::command("create_item", post("/v1/items"), SELLERS, create_item)
             .quota(Quota::Each(Meter::Drafts))
             .described_as("Create an item that the caller owns.")
             .logged_as("offer")
             .creates(misplaced_term),
-        Call::command("create_auction", post("/v1/auctions"), Seller, create)
+        Call::command("create_auction", post("/v1/auctions"), SELLERS, create)
             .quota(Quota::Each(Meter::Drafts))
             .described_as("Create an auction that the caller hosts.")
             .logged_as("offer")
@@ -37,7 +37,7 @@ pub(crate) fn calls() -> Vec<Call> {
         Call::command(
             "start_auction",
             post("/v1/auctions/{id}/start"),
-            Seller,
+            SELLERS,
             start,
         )
         .described_as("Open an auction now.")
@@ -45,7 +45,7 @@ pub(crate) fn calls() -> Vec<Call> {
         Call::command(
             "close_auction",
             post("/v1/auctions/{id}/close"),
-            Seller,
+            SELLERS,
             close,
         )
         .described_as("Close an auction now.")
@@ -54,7 +54,7 @@ pub(crate) fn calls() -> Vec<Call> {
         Call::command(
             "cancel_auction",
             post("/v1/auctions/{id}/cancel"),
-            Seller,
+            SELLERS,
             cancel,
         )
         .described_as("Cancel an auction. Nothing is sold.")

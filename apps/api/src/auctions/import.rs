@@ -34,7 +34,7 @@ const COLUMN_OPTIONS_MAX: usize = 200;
 
 pub(crate) fn calls() -> Vec<Call> {
     let route = (Method::POST, "/v1/saleroom/read-lots");
-    let read = Call::command("read_lots", route, Permission::Known, read_lots)
+    let read = Call::command("read_lots", route, Permission::LoggedIn, read_lots)
         .quota(Quota::Commands)
         .guarded(&Guard::Sale);
     vec![

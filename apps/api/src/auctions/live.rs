@@ -11,7 +11,7 @@ use app_rules::auctions::saleroom::{
 };
 use app_rules::domains::{self, DomainQuery};
 use gateway::Failure;
-use gateway::calls::Permission::Watcher;
+use gateway::calls::Permission::PublicByDefault;
 use gateway::calls::{Call, CallContext};
 
 pub(crate) fn calls() -> Vec<Call> {
@@ -24,7 +24,7 @@ pub(crate) fn calls() -> Vec<Call> {
         basic_command::<Announce, RingNotices>("announce", "/v1/saleroom/announce"),
         basic_command::<SetStream, RingNotices>("set_stream", "/v1/saleroom/set-stream"),
         live_bid_call(),
-        query_with("rings", "/v1/saleroom/rings", Watcher, rings),
+        query_with("rings", "/v1/saleroom/rings", PublicByDefault, rings),
     ]
 }
 

@@ -16,7 +16,7 @@ use app_rules::domains::{self, DomainQuery};
 use app_rules::{LEVEL_CONSIGNMENT, UserId};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use gateway::Failure;
-use gateway::calls::Permission::Known;
+use gateway::calls::Permission::LoggedIn;
 use gateway::calls::{Call, CallContext, Cost};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -51,7 +51,7 @@ pub(crate) fn calls() -> Vec<Call> {
         query_with(
             "sale_corrections",
             "/v1/saleroom/corrections",
-            Known,
+            LoggedIn,
             corrections,
         ),
         basic_command::<RecordPayment, InvoiceStatus>(
@@ -68,7 +68,7 @@ pub(crate) fn calls() -> Vec<Call> {
         query_with(
             "sale_consignors",
             "/v1/saleroom/consignors",
-            Known,
+            LoggedIn,
             consignors,
         )
         .rate_cost(Cost::AllPartitions),
@@ -76,12 +76,12 @@ pub(crate) fn calls() -> Vec<Call> {
             "issue_statements",
             "/v1/saleroom/issue-statements",
         ),
-        query_with("statement", "/v1/saleroom/statement", Known, statement),
+        query_with("statement", "/v1/saleroom/statement", LoggedIn, statement),
         large(basic_command::<MarkSellersPaid, ConsignorNumbers>(
             "mark_sellers_paid",
             "/v1/saleroom/mark-sellers-paid",
         )),
-        query_with("sale_people", "/v1/saleroom/people", Known, people)
+        query_with("sale_people", "/v1/saleroom/people", LoggedIn, people)
             .rate_cost(Cost::AllPartitions),
         basic_command_with("find_sale_user", "/v1/saleroom/find-user", find_user),
     ]

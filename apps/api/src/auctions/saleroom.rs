@@ -8,6 +8,7 @@ use app_api_core::calls::{
     query, query_all, query_entity, query_partition, query_with, refused,
 };
 use app_api_core::grid::SaleKind;
+use app_api_core::roles::{BIDDERS, SELLERS};
 use app_rules::Named;
 use app_rules::archive::ended::Kind;
 use app_rules::archive::pump_api::{ArchiveEntry, Listing, PumpRequest, PumpResponse};
@@ -28,7 +29,7 @@ use app_rules::domains::{self, Command, DomainQuery};
 use futures_util::TryFutureExt;
 use gateway::Failure;
 use gateway::auth::random_secret;
-use gateway::calls::Permission::{Bidder, Known, Seller, Staff, Watcher};
+use gateway::calls::Permission::{LoggedIn, PublicByDefault, Staff};
 use gateway::calls::{Call, CallContext, Cost};
 use gateway::grid::scatter::{Partial, first};
 use gateway::quotas::{Meter, Quota};
@@ -50,7 +51,7 @@ const ARCHIVED_MAX: u32 = 200;
 /// A sale names its own staff, so their calls need no role.
 pub(crate) fn calls() -> Vec<Call> {
     let running = [
-        command_with("create_sale", "/v1/saleroom/create", Seller, create)
+        command_with("create_sale", "/v1/saleroom/create", SELLERS, create)
             .quota(Quota::Each(Meter::Drafts))
             .body_limit(CATALOGUE_BYTES_MAX),
         basic_command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set")
@@ -63,47 +64,47 @@ pub(crate) fn calls() -> Vec<Call> {
         basic_command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel"),
         basic_command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot"),
         basic_command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit"),
-        query_with("sale_paddles", "/v1/saleroom/paddles", Known, paddles)
+        query_with("sale_paddles", "/v1/saleroom/paddles", LoggedIn, paddles)
             .rate_cost(Cost::AllPartitions),
-        query::<InvoicesQuery, SaleInvoices>("sale_invoices", "/v1/saleroom/invoices", Known)
+        query::<InvoicesQuery, SaleInvoices>("sale_invoices", "/v1/saleroom/invoices", LoggedIn)
             .rate_cost(Cost::AllPartitions),
-        query::<SaleAccountQuery, SaleAccount>("sale_account", "/v1/saleroom/account", Known)
+        query::<SaleAccountQuery, SaleAccount>("sale_account", "/v1/saleroom/account", LoggedIn)
             .rate_cost(Cost::AllPartitions),
     ];
     let browsing = [
-        query_with("list_sales", "/v1/saleroom/sales", Watcher, list)
+        query_with("list_sales", "/v1/saleroom/sales", PublicByDefault, list)
             .rate_cost(Cost::AllPartitions),
-        query_with("find_lots", "/v1/saleroom/find", Watcher, find)
+        query_with("find_lots", "/v1/saleroom/find", PublicByDefault, find)
             .rate_cost(Cost::AllPartitions)
             .cached(),
-        query::<CatalogueQuery, Catalogue>("catalogue", "/v1/saleroom/catalogue", Watcher)
+        query::<CatalogueQuery, Catalogue>("catalogue", "/v1/saleroom/catalogue", PublicByDefault)
             .rate_cost(Cost::Entries)
             .cached(),
-        query::<LotQuery, LotPage>("lot", "/v1/saleroom/lot", Watcher),
-        query::<LotCostQuery, LotCost>("lot_cost", "/v1/saleroom/cost", Watcher),
-        query::<DrawsQuery, PromoterDraws>("promoter_draws", "/v1/saleroom/draws", Watcher)
+        query::<LotQuery, LotPage>("lot", "/v1/saleroom/lot", PublicByDefault),
+        query::<LotCostQuery, LotCost>("lot_cost", "/v1/saleroom/cost", PublicByDefault),
+        query::<DrawsQuery, PromoterDraws>("promoter_draws", "/v1/saleroom/draws", PublicByDefault)
             .rate_cost(Cost::AllPartitions),
     ];
     let bidding = [
         command_with(
             "register_to_bid",
             "/v1/saleroom/register",
-            Bidder,
+            BIDDERS,
             bidders::register,
         )
         .quota(Quota::Each(Meter::Records)),
         lot_bid_call(),
         basic_command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid"),
-        command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", Known)
+        command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", LoggedIn)
             .quota(Quota::Each(Meter::Records)),
-        query::<OwnSaleQuery, OwnSale>("my_sale", "/v1/saleroom/mine", Known),
-        query_with("my_sales", "/v1/saleroom/all-mine", Known, own)
+        query::<OwnSaleQuery, OwnSale>("my_sale", "/v1/saleroom/mine", LoggedIn),
+        query_with("my_sales", "/v1/saleroom/all-mine", LoggedIn, own)
             .described_as("List the sales in which the caller bids, watches or sells.")
             .rate_cost(Cost::AllPartitions),
     ];
     let paying = [
-        query_with("invoice", "/v1/invoice", Known, office::invoice),
-        command::<PayInvoice, InvoiceStatus>("pay_invoice", "/v1/invoices/pay", Known)
+        query_with("invoice", "/v1/invoice", LoggedIn, office::invoice),
+        command::<PayInvoice, InvoiceStatus>("pay_invoice", "/v1/invoices/pay", LoggedIn)
             .quota(Quota::Each(Meter::Payments))
             .draining(),
         basic_command::<CorrectInvoice, InvoiceStatus>("correct_invoice", "/v1/invoices/correct"),
@@ -112,16 +113,16 @@ pub(crate) fn calls() -> Vec<Call> {
         command::<AnswerSecondOffer, LotNow>(
             "answer_second_offer",
             "/v1/saleroom/second-offer",
-            Bidder,
+            BIDDERS,
         )
         .quota(Quota::Commands),
-        command::<InvoiceAuction, SaleHead>("invoice_auction", "/v1/invoices/auction", Seller),
+        command::<InvoiceAuction, SaleHead>("invoice_auction", "/v1/invoices/auction", SELLERS),
     ];
     let reputations = [
-        own_query::<Reputation>("reputation", "/v1/reputation", Known, |user| {
+        own_query::<Reputation>("reputation", "/v1/reputation", LoggedIn, |user| {
             reputation::Query::Of { user }.into()
         }),
-        command::<ObjectToMark, Mark>("object_to_mark", "/v1/reputation/object", Known)
+        command::<ObjectToMark, Mark>("object_to_mark", "/v1/reputation/object", LoggedIn)
             .quota(Quota::Each(Meter::Records)),
         query_with("objections", "/v1/reputation/objections", Staff, objections)
             .described_as("List the objections that await a manager's decision.")

@@ -8,7 +8,7 @@ use app_rules::auctions::saleroom::{RINGS_MAX, Recording, RingsQuery, SaleStage}
 use app_rules::{Moment, UserId};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use gateway::calls::Permission::{Staff, Watcher};
+use gateway::calls::Permission::{PublicByDefault, Staff};
 use gateway::calls::{Call, CallContext};
 use gateway::convert::now;
 use gateway::{ErrorCode, Failure};
@@ -29,7 +29,7 @@ const DAY_MS: u64 = 86_400_000;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        query_with("video", "/v1/saleroom/video", Watcher, addresses)
+        query_with("video", "/v1/saleroom/video", PublicByDefault, addresses)
             .described_as("Get the addresses of a ring's video and recordings."),
         basic_command_with("video_key", "/v1/saleroom/video-key", publisher_key).described_as(
             "Get the addresses at which a ring's video is published. For the sale's staff.",

@@ -66,7 +66,7 @@ async fn authorise(
             let page = query_entity(context, sale_id, PaddlesQuery { sale_id, after }.into());
             page.await.map(drop)
         }
-        (_, None) if caller.roles.has(Role::Host) => Ok(()),
+        (_, None) if caller.roles.has(Role::HOST) => Ok(()),
         (_, None) => match status_of(context.shared, caller, None).await? {
             status if status.is_organiser => Ok(()),
             status if status.is_partial => Err(grid::GridError::Unavailable.into()),

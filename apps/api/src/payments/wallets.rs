@@ -12,7 +12,7 @@ use app_rules::payments::wallet::{
 };
 use app_rules::{LEVEL_PAYMENT_TRACKING, Money};
 use gateway::Failure;
-use gateway::calls::Permission::{Anybody, Known, Staff};
+use gateway::calls::Permission::{LoggedIn, Public, Staff};
 use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
 use schemars::JsonSchema;
@@ -20,20 +20,21 @@ use serde::Deserialize;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        own_query::<Wallets>("wallets", "/v1/wallets", Known, |user| {
+        own_query::<Wallets>("wallets", "/v1/wallets", LoggedIn, |user| {
             wallet::Query::Wallets { user }.into()
         }),
-        command::<Transfer, Moved>("transfer", "/v1/wallets/transfer", Known)
+        command::<Transfer, Moved>("transfer", "/v1/wallets/transfer", LoggedIn)
             .quota(Quota::Each(Meter::Transfers)),
-        command::<TopUp, Payment>("top_up", "/v1/wallets/top-up", Known)
+        command::<TopUp, Payment>("top_up", "/v1/wallets/top-up", LoggedIn)
             .quota(Quota::Each(Meter::Payments)),
         basic_command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment").draining(),
-        command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", Known)
+        command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", LoggedIn)
             .quota(Quota::Each(Meter::Payments)),
-        command_with("quote", "/v1/wallets/quote", Known, quote).quota(Quota::Each(Meter::Records)),
-        command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", Known)
+        command_with("quote", "/v1/wallets/quote", LoggedIn, quote)
             .quota(Quota::Each(Meter::Records)),
-        own_query::<Rates>("rates", "/v1/rates", Anybody, |_| DomainQuery::Rates),
+        command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", LoggedIn)
+            .quota(Quota::Each(Meter::Records)),
+        own_query::<Rates>("rates", "/v1/rates", Public, |_| DomainQuery::Rates),
         command_with("set_rates", "/v1/rates", Staff, set_rates),
     ]
 }

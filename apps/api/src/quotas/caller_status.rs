@@ -41,7 +41,7 @@ pub(crate) async fn status_of(
     caller: Caller,
     desk_id: Option<Uuid>,
 ) -> Result<CallerStatus, Failure> {
-    if caller.is_guest {
+    if caller.is_anonymous {
         return Ok(CallerStatus::default());
     }
     let (cache, desk_id) = (&shared.state().statuses, desk_id.unwrap_or(DESK_ID));

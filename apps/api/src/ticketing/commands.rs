@@ -6,6 +6,7 @@ use app_api_core::calls::context::{new_sale_id, supports_schedules};
 use app_api_core::grid::SaleKind;
 use app_api_core::protocol::body::EventBody;
 use app_api_core::protocol::misplaced_terms::misplaced_term;
+use app_api_core::roles::SELLERS;
 use app_api_core::{ContextExt, CoreExt, calls};
 use app_rules::ticketing::box_office;
 use app_rules::ticketing::order::SetTimeZone;
@@ -14,7 +15,6 @@ use app_rules::{
     Command, Currency, EventId, LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKET_DELIVERY, Moment, Money,
 };
 use axum::http::Method;
-use gateway::calls::Permission::Seller;
 use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
 use gateway::{Failure, Shared};
@@ -29,7 +29,7 @@ use super::{large_halls, ownership, schedule, zones};
 pub(crate) fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
     vec![
-        Call::command("create_event", post("/v1/events"), Seller, create_event)
+        Call::command("create_event", post("/v1/events"), SELLERS, create_event)
             .quota(Quota::Each(Meter::Drafts))
             .described_as("Create an event that the caller hosts.")
             .logged_as("offer")

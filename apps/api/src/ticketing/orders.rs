@@ -9,6 +9,7 @@ use app_api_core::calls::{
     DomainResponse, DomainResult, answer, as_caller, basic_command, basic_command_with, command,
     command_with, fingerprint_of, forward, own_query, query, query_entity, query_with, refused,
 };
+use app_api_core::roles::STEWARD;
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::domains::{self, Answer};
 use app_rules::ticketing::order::{
@@ -20,8 +21,7 @@ use app_rules::ticketing::order::{
 use app_rules::ticketing::show::{self, HoldPricesQuery, Right};
 use app_rules::{LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, TicketId};
 use gateway::Failure;
-use gateway::auth::Role;
-use gateway::calls::Permission::{Known, Owner, Watcher};
+use gateway::calls::Permission::{LoggedIn, Owner, PublicByDefault};
 use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
 use grid::Read;
@@ -38,7 +38,7 @@ pub(crate) fn calls() -> Vec<Call> {
         own_query::<OwnOrders>("orders", "/v1/orders", Owner, |user| {
             order::Query::Own { user }.into()
         }),
-        command_with("check_out", "/v1/orders/check-out", Known, check_out)
+        command_with("check_out", "/v1/orders/check-out", LoggedIn, check_out)
             .quota(Quota::Each(Meter::Payments))
             .draining(),
         basic_command::<LeaveSeats, SeatsLeft>("leave_seats", "/v1/orders/leave-seats").draining(),
@@ -54,7 +54,7 @@ pub(crate) fn calls() -> Vec<Call> {
             return_terms,
         ),
         basic_command::<RefundOrder, Order>("refund_order", "/v1/orders/refund"),
-        command::<TransferTicket, TicketTransferred>("pass_on", "/v1/tickets/pass-on", Known)
+        command::<TransferTicket, TicketTransferred>("pass_on", "/v1/tickets/pass-on", LoggedIn)
             .quota(Quota::Each(Meter::Transfers))
             .alias("transfer_ticket", "/v1/tickets/transfer"),
         basic_command_with("let_in", "/v1/tickets/let-in", check_in)
@@ -63,11 +63,11 @@ pub(crate) fn calls() -> Vec<Call> {
         basic_command_with("undo_let_in", "/v1/tickets/undo-let-in", undo_check_in)
             .alias("undo_check_in", "/v1/tickets/undo-check-in")
             .draining(),
-        query_with("sale_rules", "/v1/sales/rules", Watcher, sale_rules),
+        query_with("sale_rules", "/v1/sales/rules", PublicByDefault, sale_rules),
         basic_command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns"),
         basic_command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel"),
         basic_command_with("move_event", "/v1/sales/move", move_event),
-        query::<OrdersQuery, EventOrders>("event_orders", "/v1/sales/orders", Known),
+        query::<OrdersQuery, EventOrders>("event_orders", "/v1/sales/orders", LoggedIn),
         basic_command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds"),
         basic_command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund"),
         basic_command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments"),
@@ -147,7 +147,7 @@ async fn check_in(
     let caller = context.by.caller;
     let mut by = caller.actor();
     // Stewards may check tickets in at any event, but may not undo other users' check-ins.
-    by.is_manager |= caller.roles.has(Role::Steward);
+    by.is_manager |= caller.roles.has(STEWARD);
     let done = match read_ticket(&context.shared.core().signer, &mut scanned) {
         Ok(()) => execute(context, &fingerprint, by, scanned.into()).await,
         Err(failure) => Err(failure),
@@ -211,7 +211,7 @@ async fn undo_check_in(
     sent: UndoCheckIn,
 ) -> DomainResult<Admission> {
     let caller = context.by.caller;
-    if !caller.is_manager && !caller.roles.has(Role::Steward) {
+    if !caller.is_manager && !caller.roles.has(STEWARD) {
         let rights = office(context, sent.event_id, None).await?.may;
         if !rights.contains(&Right::Doors) && !rights.contains(&Right::Orders) {
             return Err(no_right());

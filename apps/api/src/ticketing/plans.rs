@@ -2,6 +2,7 @@
 
 use app_api_core::ContextExt;
 use app_api_core::convert::currency_from;
+use app_api_core::roles::SELLERS;
 use app_rules::ticketing::show::{self, Right, ShowsQuery};
 use axum::http::Method;
 use base64::Engine as _;
@@ -27,7 +28,7 @@ const BODY_BYTES_MAX: usize = FILE_BYTES_MAX / 3 * 4 + (512 << 10);
 
 pub(crate) fn calls() -> Vec<Call> {
     let route = (Method::POST, "/v1/halls/read");
-    let read = Call::command("read_plan", route, Permission::Known, read_plan)
+    let read = Call::command("read_plan", route, Permission::LoggedIn, read_plan)
         .quota(Quota::Commands)
         .guarded(&Guard::Editor);
     vec![
@@ -68,7 +69,7 @@ async fn read_plan(context: CallContext<'_>, (): (), sent: ReadPlan) -> Result<P
 
 /// Allows sellers, and staff who may edit an event. Events name their staff, so the token does not show that.
 pub(crate) async fn check_allowed(context: CallContext<'_>) -> Result<(), Failure> {
-    let selling = Action::new(context.name, Permission::Seller);
+    let selling = Action::new(context.name, SELLERS);
     if allows(selling, Some(&context.by.caller), false) {
         return Ok(());
     }

@@ -8,6 +8,7 @@ use app_api_core::calls::{
     fingerprint_of, forward, query, query_all, query_entity, query_with, refused,
 };
 use app_api_core::protocol::body::SectionBody;
+use app_api_core::roles::SELLERS;
 use app_api_core::ticketing::code_quota::PRICE_CODE_QUOTA;
 use app_api_core::ticketing::hall;
 use app_api_core::ticketing::shared_codes::{Retries, is_used_up};
@@ -27,7 +28,7 @@ use app_rules::ticketing::show::{
 };
 use app_rules::{EventId, Named, UserId, fold};
 use gateway::Failure;
-use gateway::calls::Permission::{Known, Owner, Seller, Watcher};
+use gateway::calls::Permission::{LoggedIn, Owner, PublicByDefault};
 use gateway::calls::operation::derived_id;
 use gateway::calls::{Call, CallContext, Cost};
 use gateway::grid::scatter::{Partial, first};
@@ -52,13 +53,14 @@ const EDIT_BYTES_MAX: usize = 256 << 10;
 /// An event names its own staff, so their calls need no role in the token.
 pub(crate) fn calls() -> Vec<Call> {
     let showing = [
-        query::<ShowQuery, Show>("show", "/v1/shows/one", Watcher),
-        query_with("shows", "/v1/shows", Watcher, list).rate_cost(Cost::AllPartitions),
-        query::<ArtistQuery, Artist>("artist", "/v1/artist", Watcher),
-        query_with("artists", "/v1/artists", Watcher, artists).rate_cost(Cost::AllPartitions),
+        query::<ShowQuery, Show>("show", "/v1/shows/one", PublicByDefault),
+        query_with("shows", "/v1/shows", PublicByDefault, list).rate_cost(Cost::AllPartitions),
+        query::<ArtistQuery, Artist>("artist", "/v1/artist", PublicByDefault),
+        query_with("artists", "/v1/artists", PublicByDefault, artists)
+            .rate_cost(Cost::AllPartitions),
     ];
     let editing = [
-        query_with("event_office", "/v1/shows/office", Known, with_people),
+        query_with("event_office", "/v1/shows/office", LoggedIn, with_people),
         basic_command_with("find_event_staff", "/v1/shows/find-staff", find_staff)
             .rate_cost(Cost::AllPartitions),
         basic_command_with("edit_event", "/v1/shows/edit", edit_event)
@@ -69,34 +71,39 @@ pub(crate) fn calls() -> Vec<Call> {
             .guarded(&Guard::Event(Some(Right::Edit)))
             .body_limit(usize::MAX)
             .rate_cost(Cost::AllPartitions),
-        command_with("add_date", "/v1/shows/add-date", Seller, add_date)
+        command_with("add_date", "/v1/shows/add-date", SELLERS, add_date)
             .quota(Quota::Each(Meter::Drafts)),
-        command_with("set_artist", "/v1/artists/set", Seller, set_artist)
+        command_with("set_artist", "/v1/artists/set", SELLERS, set_artist)
             .quota(Quota::Each(Meter::Drafts))
             .body_limit(EDIT_BYTES_MAX),
     ];
     let running = [
-        query::<EventFiguresQuery, EventFigures>("event_figures", "/v1/shows/figures", Known)
+        query::<EventFiguresQuery, EventFigures>("event_figures", "/v1/shows/figures", LoggedIn)
             .rate_cost(Cost::AllPartitions),
-        query_with("find_orders", "/v1/shows/orders", Known, find_orders)
+        query_with("find_orders", "/v1/shows/orders", LoggedIn, find_orders)
             .rate_cost(Cost::AllPartitions),
         basic_command_with("sell_at_counter", "/v1/shows/counter", sell_at_counter),
         basic_command::<MoveTicket, TicketTransferred>("move_ticket", "/v1/tickets/move"),
-        command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", Known)
+        command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", LoggedIn)
             .quota(Quota::Each(Meter::Mails)),
     ];
     let buying = [
-        query::<HoldPricesQuery, HoldPrices>("hold_prices", "/v1/orders/prices", Known),
+        query::<HoldPricesQuery, HoldPrices>("hold_prices", "/v1/orders/prices", LoggedIn),
         command_with(
             "choose_prices",
             "/v1/orders/choose-prices",
-            Known,
+            LoggedIn,
             choose_prices,
         )
         .quota(PRICE_CODE_QUOTA)
         .draining(),
-        command_with("invoice_order", "/v1/orders/invoice", Known, invoice_order)
-            .quota(Quota::Each(Meter::Records)),
+        command_with(
+            "invoice_order",
+            "/v1/orders/invoice",
+            LoggedIn,
+            invoice_order,
+        )
+        .quota(Quota::Each(Meter::Records)),
         query::<TicketInvoiceQuery, TicketInvoice>("ticket_invoice", "/v1/orders/invoice", Owner),
     ];
     let calls = showing.into_iter().chain(editing).chain(running);

@@ -10,8 +10,6 @@ use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::auth::roles::Roles;
-
 /// Length of a UUID with its hyphens.
 const UUID_BYTES: usize = 36;
 /// Values of the claim `typ` for access tokens.
@@ -73,11 +71,6 @@ impl Claims {
         methods.any(|method| wanted.iter().any(|one| one == method))
     }
 
-    /// The built-in roles among [`Self::role_names`].
-    pub(crate) fn roles(&self, claim: &str, client: &str) -> Roles {
-        Roles::of(self.role_names(claim, client))
-    }
-
     /// The roles in `claim`, and Keycloak's roles for the realm and for `client`.
     pub(crate) fn role_names(&self, claim: &str, client: &str) -> impl Iterator<Item = &str> {
         let named = match self.others.get(claim) {
@@ -96,7 +89,11 @@ impl Claims {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::auth::roles::Role;
+    use crate::auth::roles::{Role, Roles};
+
+    fn roles(claims: &Claims, claim: &str, client: &str) -> Roles {
+        Roles::of(claims.role_names(claim, client), &[])
+    }
 
     fn claims(rest: &str) -> Claims {
         let text = format!(r#"{{"iss":"https://a","sub":"anna","iat":1,"exp":2{rest}}}"#);
@@ -109,10 +106,10 @@ mod tests {
             r#","realm_access":{"roles":["bidder","offline_access"]},
                "resource_access":{"spacegrid":{"roles":["host"]},"account":{"roles":["admin"]}}"#,
         );
-        let roles = shaped.roles("roles", "spacegrid");
-        assert!(roles.has(Role::Bidder) && roles.has(Role::Host));
-        assert!(!roles.has(Role::Admin), "another client's role");
-        assert_eq!(claims("").roles("roles", "spacegrid"), Roles::default());
+        let found = roles(&shaped, "roles", "spacegrid");
+        assert_eq!(found, Roles::of(["bidder", "host"].into_iter(), &[]));
+        assert!(!found.has(Role::ADMIN), "another client's role");
+        assert_eq!(roles(&claims(""), "roles", "spacegrid"), Roles::default());
     }
 
     #[test]
@@ -121,11 +118,11 @@ mod tests {
         let shaped = claims(
             r#","roles":["manager"],"https://shop.example/roles":["host",7],"group":"bidder""#,
         );
-        let only = |role| Roles::of([role].into_iter());
-        assert_eq!(shaped.roles("roles", "x"), only("manager"));
-        assert_eq!(shaped.roles(named, "x"), only("host"));
-        assert_eq!(shaped.roles("group", "x"), only("bidder"));
-        assert_eq!(shaped.roles("groups", "x"), Roles::default());
+        let only = |role| Roles::of([role].into_iter(), &[]);
+        assert_eq!(roles(&shaped, "roles", "x"), only("manager"));
+        assert_eq!(roles(&shaped, named, "x"), only("host"));
+        assert_eq!(roles(&shaped, "group", "x"), only("bidder"));
+        assert_eq!(roles(&shaped, "groups", "x"), Roles::default());
     }
 
     #[test]

@@ -85,7 +85,7 @@ mod tests {
     fn a_token_is_cached_until_it_expires_or_the_keys_change() {
         let (tokens, hash) = (VerifiedTokens::default(), TokenHash::of("a.b.c"));
         let token = Verified {
-            caller: Caller::guest(Uuid::nil(), Ipv4Addr::LOCALHOST.into()),
+            caller: Caller::anonymous(Uuid::nil(), Ipv4Addr::LOCALHOST.into()),
             profile: None,
             valid_s: 100..200,
             keys_version: 1,

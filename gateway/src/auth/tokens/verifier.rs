@@ -12,6 +12,7 @@ use grid::jobs::Job;
 use grid_config::{DefaultRole, IdentitySettings, LoginToken, TokenAlgorithm};
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
+use processing_unit::units::Role as SdkRole;
 
 use super::claims::{ACCESS_TYPES, Claims, ID_TYPES};
 use super::issuers::RestrictedKey;
@@ -153,6 +154,7 @@ pub(crate) struct Verifier {
     /// The grid's own key and the guests' key.
     own: Vec<OwnIssuer>,
     provider: Option<Provider>,
+    app_roles: &'static [Role],
     algorithms: Vec<Algorithm>,
     leeway_s: u64,
     life_max_s: u64,
@@ -181,8 +183,8 @@ impl ClaimRules {
         let mut default_roles = Roles::default();
         for role in &settings.default_roles {
             default_roles.insert(match role {
-                DefaultRole::Bidder => Role::Bidder,
-                DefaultRole::Host => Role::Host,
+                DefaultRole::Bidder => Role::sdk(SdkRole::Bidder),
+                DefaultRole::Host => Role::HOST,
             });
         }
         Self {
@@ -201,6 +203,7 @@ impl Verifier {
         settings: &IdentitySettings,
         own_key: Option<&IdentityPublicKey>,
         restricted: Option<Arc<dyn RestrictedKey>>,
+        app_roles: &'static [Role],
     ) -> Result<Self, KeysError> {
         let refresh_intervals = (
             Duration::from_secs(settings.jwks_refresh_s),
@@ -232,6 +235,7 @@ impl Verifier {
                 second_factor_amr: settings.second_factor_amr.clone(),
                 keys,
             }),
+            app_roles,
             algorithms: settings
                 .algorithms
                 .iter()
@@ -314,7 +318,7 @@ impl Verifier {
                 return Err(TokenError::Algorithm);
             }
             let claims = self.check(token, (&own.key, Algorithm::EdDSA), &own.rules, now_s)?;
-            let caller = caller(&claims, &own.rules);
+            let caller = caller(&claims, &own.rules, self.app_roles);
             let caller = match &own.restricted {
                 Some(restricted) if !restricted.may_sign_for(&caller) => Err(TokenError::Claims),
                 Some(_) => Ok(caller),
@@ -342,7 +346,7 @@ impl Verifier {
         if provider.has_tenants && !key.may_sign_for(&claims.iss) {
             return Err(TokenError::Issuer);
         }
-        let mut caller = caller(&claims, rules);
+        let mut caller = caller(&claims, rules, self.app_roles);
         caller.has_second_factor = claims.has_method(&provider.second_factor_amr);
         caller.unit_roles = unit_roles(&claims, rules);
         let profile = self.profile_claims.remember(caller.user, claims.others());
@@ -379,11 +383,11 @@ impl Verifier {
 }
 
 /// The caller of a token, with an unspecified IP address.
-fn caller(claims: &Claims, rules: &ClaimRules) -> Caller {
-    let roles = claims.roles(&rules.roles_claim, &rules.client);
+fn caller(claims: &Claims, rules: &ClaimRules, app_roles: &[Role]) -> Caller {
+    let names = claims.role_names(&rules.roles_claim, &rules.client);
     Caller::known(
         claims.user(),
-        roles.and(rules.default_roles),
+        Roles::of(names, app_roles).and(rules.default_roles),
         claims.iat,
         Some(claims.exp),
         IpAddr::V4(Ipv4Addr::UNSPECIFIED),

@@ -76,7 +76,7 @@ fn identified(parts: &Parts) -> Option<Caller> {
 pub(crate) fn caller_or_guest(shared: &Shared, parts: &Parts) -> Caller {
     identified(parts).unwrap_or_else(|| {
         let peer = parts.extensions.get::<PeerAddress>().copied();
-        Caller::guest(
+        Caller::anonymous(
             Uuid::nil(),
             shared.identity.address_of(peer, &parts.headers),
         )

@@ -55,7 +55,7 @@ async fn identified(
     let address = shared.identity.address_of(peer, &request.headers);
     let path = request.uri.path();
     if path.starts_with(PREFIX) {
-        let operator = Caller::from_trusted(&request.headers, None, address)
+        let operator = Caller::from_trusted(&request.headers, None, address, &[])
             .or_else(|| Caller::default_operator(&request.headers, address));
         return Ok(Identified(operator));
     }

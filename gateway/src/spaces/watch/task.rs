@@ -26,7 +26,7 @@ use crate::shared::Shared;
 use crate::spaces::access::Access;
 use crate::spaces::scope::{is_transient, partitions_of, plan_of};
 use crate::topics::EndReason;
-use crate::topics::past::replay;
+use crate::topics::resume::replay;
 use crate::topics::spaces::{Interruption, Listener};
 
 /// How often a quiet watch gets a newer cursor, so that it stays within the changes that the replicas have in memory.

@@ -36,10 +36,16 @@ pub(crate) const PARTITIONS_AT_A_TIME: usize = 16;
 
 pub(super) fn call() -> Call {
     let route = (Method::GET, "/v1/unit-finds");
-    Call::with_reader(FIND, route, Permission::Watcher, serve, request::read)
-        .described_as("Get a page of a deployed unit's listing or index. The unit decides who may.")
-        .rate_cost(Cost::AllPartitions)
-        .body_limit(PAYLOAD_BYTES_MAX)
+    Call::with_reader(
+        FIND,
+        route,
+        Permission::PublicByDefault,
+        serve,
+        request::read,
+    )
+    .described_as("Get a page of a deployed unit's listing or index. The unit decides who may.")
+    .rate_cost(Cost::AllPartitions)
+    .body_limit(PAYLOAD_BYTES_MAX)
 }
 
 /// A page of a unit's listing or index.

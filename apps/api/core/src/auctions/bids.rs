@@ -5,7 +5,6 @@ use app_rules::auctions::saleroom::{BidLive, BidOnLot, LiveBidResult, LotBidTake
 use app_rules::{AuctionId, BidId, domains};
 use axum::http::Method;
 use gateway::Failure;
-use gateway::calls::Permission::Bidder;
 use gateway::calls::{Call, CallContext};
 use gateway::convert::{now, time};
 use gateway::protocol::message::Empty;
@@ -21,13 +20,14 @@ use crate::convert;
 use crate::protocol::amount::{AmountText, MoneyView};
 use crate::protocol::body::BidBody;
 use crate::protocol::forms::Time;
+use crate::roles::BIDDERS;
 
 pub fn bid_calls() -> Vec<Call> {
     vec![
         Call::lenient(
             "place_bid",
             (Method::POST, "/v1/auctions/{id}/bids"),
-            Bidder,
+            BIDDERS,
             place_bid,
         )
         .quota(Quota::Commands)
@@ -37,7 +37,7 @@ pub fn bid_calls() -> Vec<Call> {
         Call::lenient(
             "withdraw_bid",
             (Method::DELETE, "/v1/auctions/{id}/bids/{bid_id}"),
-            Bidder,
+            BIDDERS,
             withdraw_bid,
         )
         .quota(Quota::Commands)
@@ -46,12 +46,12 @@ pub fn bid_calls() -> Vec<Call> {
 }
 
 pub fn lot_bid_call() -> Call {
-    command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", Bidder)
+    command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", BIDDERS)
         .quota(Quota::Commands)
 }
 
 pub fn live_bid_call() -> Call {
-    command_with("bid_live", "/v1/saleroom/bid-live", Bidder, bid_live).quota(Quota::Commands)
+    command_with("bid_live", "/v1/saleroom/bid-live", BIDDERS, bid_live).quota(Quota::Commands)
 }
 
 #[derive(Serialize, JsonSchema)]

@@ -6,7 +6,7 @@ use app_rules::auctions::auction::{self, Answer, Query};
 use app_rules::{Answer as UnitAnswer, AuctionId, ItemId, Query as UnitQuery};
 use axum::http::Method;
 use gateway::Failure;
-use gateway::calls::Permission::{Owner, Watcher};
+use gateway::calls::Permission::{Owner, PublicByDefault};
 use gateway::calls::{Call, CallContext, Cost, Positioned};
 use gateway::grid::ReadPosition;
 use gateway::grid::scatter::{Partial, first};
@@ -26,12 +26,12 @@ use crate::protocol::view::{AuctionView, BidView, ItemView, OwnBidView};
 pub fn calls() -> Vec<Call> {
     let get = |path| (Method::GET, path);
     vec![
-        Call::query("item", get("/v1/items/{id}"), Watcher, item)
+        Call::query("item", get("/v1/items/{id}"), PublicByDefault, item)
             .described_as("Get an item."),
-        Call::query("auctions", get("/v1/auctions"), Watcher, list).rate_cost(Cost::AllPartitions),
-        Call::query("auction", get("/v1/auctions/{id}"), Watcher, show)
+        Call::query("auctions", get("/v1/auctions"), PublicByDefault, list).rate_cost(Cost::AllPartitions),
+        Call::query("auction", get("/v1/auctions/{id}"), PublicByDefault, show)
             .described_as("Get an auction."),
-        Call::query("bids", get("/v1/auctions/{id}/bids"), Watcher, bids)
+        Call::query("bids", get("/v1/auctions/{id}/bids"), PublicByDefault, bids)
             .described_as(
                 "List an auction's bids, newest first. `after` is the number of the previous page's last bid.",
             )

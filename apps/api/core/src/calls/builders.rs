@@ -89,7 +89,7 @@ pub fn basic_command<S: Input + Into<Command>, A: JsonSchema + 'static>(
     name: &'static str,
     path: &'static str,
 ) -> Call {
-    command::<S, A>(name, path, Permission::Known).quota(Quota::Commands)
+    command::<S, A>(name, path, Permission::LoggedIn).quota(Quota::Commands)
 }
 
 /// A [`basic_command`] with its own handler.
@@ -98,7 +98,7 @@ pub fn basic_command_with<S: Input, A: CallResponse>(
     path: &'static str,
     serve: impl for<'a> Serve<'a, (), S, A>,
 ) -> Call {
-    command_with(name, path, Permission::Known, serve).quota(Quota::Commands)
+    command_with(name, path, Permission::LoggedIn, serve).quota(Quota::Commands)
 }
 
 /// A query with its own handler.

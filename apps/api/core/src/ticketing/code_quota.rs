@@ -1,9 +1,11 @@
 //! Limits the guessing of price codes.
 
 use gateway::Shared;
-use gateway::auth::{Caller, Role};
+use gateway::auth::Caller;
 use gateway::calls::{RawRequest, Work};
 use gateway::quotas::{Meter, Quota, Usage, charge};
+
+use crate::roles::CASHIER;
 
 /// Charges `wrong_codes` if the call has a price code that is unknown.
 pub const PRICE_CODE_QUOTA: Quota = Quota::Custom(with_price_code);
@@ -29,7 +31,7 @@ fn with_price_code<'a>(
     work: Work<'a>,
 ) -> Work<'a> {
     // A shop's server forwards the codes of all its buyers.
-    if !may_have_code(sent) || caller.roles.has(Role::Cashier) {
+    if !may_have_code(sent) || caller.roles.has(CASHIER) {
         return work;
     }
     Box::pin(async move {

@@ -3,8 +3,7 @@
 use app_rules::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRequest};
 use app_rules::{EventId, HoldId, LEVEL_HALLS, LEVEL_IDEMPOTENT_CONFIRM};
 use axum::http::Method;
-use gateway::auth::Role;
-use gateway::calls::{Call, CallContext, Permission};
+use gateway::calls::{Call, CallContext};
 use gateway::convert::time;
 use gateway::quotas::Quota;
 use gateway::{AUDIT_LOG, Detail, ErrorCode, Failure, Shared};
@@ -23,6 +22,7 @@ use crate::protocol::amount::MoneyView;
 use crate::protocol::body::{ConfirmBody, HoldBody};
 use crate::protocol::forms::Time;
 use crate::protocol::view::TicketView;
+use crate::roles::{BIDDER, BUYERS, CASHIER, PAYERS};
 use crate::state::CoreExt;
 
 pub fn hold_calls() -> Vec<Call> {
@@ -31,7 +31,7 @@ pub fn hold_calls() -> Vec<Call> {
         Call::command(
             "hold_seats",
             post("/v1/events/{id}/holds"),
-            Permission::Buyer,
+            BUYERS,
             hold_seats,
         )
         .quota(PRICE_CODE_QUOTA)
@@ -44,7 +44,7 @@ pub fn hold_calls() -> Vec<Call> {
         Call::lenient(
             "confirm_hold",
             post("/v1/events/{id}/holds/{hold_id}/confirm"),
-            Permission::Payer,
+            PAYERS,
             confirm_hold,
         )
         .quota(Quota::Commands)
@@ -53,7 +53,7 @@ pub fn hold_calls() -> Vec<Call> {
         Call::lenient(
             "release_hold",
             (Method::DELETE, "/v1/events/{id}/holds/{hold_id}"),
-            Permission::Buyer,
+            BUYERS,
             release_hold,
         )
         .quota(Quota::Commands)
@@ -227,7 +227,7 @@ async fn confirm_hold(
     let roles = requester.caller.roles;
     // Older nodes do not know the cashiers' command, so buyers confirm their own holds until the upgrade is finished.
     let is_upgraded = shared.grid.client.feature_level() >= LEVEL_IDEMPOTENT_CONFIRM;
-    let is_cashier = roles.has(Role::Cashier) && (is_upgraded || !roles.has(Role::Bidder));
+    let is_cashier = roles.has(CASHIER) && (is_upgraded || !roles.has(BIDDER));
     let buyers_may_confirm =
         shared.identity.is_trusted() || shared.settings.identity.buyers_may_confirm || !is_upgraded;
     let confirmed = if is_cashier {

@@ -7,7 +7,7 @@ use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery, UserId};
 use axum::http::Method;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use gateway::calls::Permission::{Owner, Staff, Watcher};
+use gateway::calls::Permission::{Owner, PublicByDefault, Staff};
 use gateway::calls::{Call, CallContext, Cost, Positioned};
 use gateway::grid::ReadPosition;
 use gateway::grid::scatter::{Partial, first};
@@ -33,20 +33,20 @@ const CANCELLED_AGE_MAX: Duration = Duration::from_secs(1);
 pub fn calls() -> Vec<Call> {
     let get = |path| (Method::GET, path);
     vec![
-        Call::query("events", get("/v1/events"), Watcher, list).rate_cost(Cost::AllPartitions),
-        Call::query("event", get("/v1/events/{id}"), Watcher, show)
+        Call::query("events", get("/v1/events"), PublicByDefault, list).rate_cost(Cost::AllPartitions),
+        Call::query("event", get("/v1/events/{id}"), PublicByDefault, show)
             .described_as("Get an event."),
         Call::query(
             "overview",
             get("/v1/events/{id}/seats"),
-            Watcher,
+            PublicByDefault,
             overview,
         )
         .described_as("Count an event's seats by section and state."),
         Call::query(
             "seats",
             get("/v1/events/{id}/seats/{section}"),
-            Watcher,
+            PublicByDefault,
             seats,
         )
         .described_as("Get every seat of a section."),

@@ -18,6 +18,7 @@ use processing_unit::{AnyChange, UnitKind};
 use super::messages::auction_message;
 use super::price::PriceUpdate;
 use crate::auctions::events;
+use crate::topics::table::{auction_topic, event_topic};
 
 #[derive(Debug)]
 pub(super) struct AppCodec;
@@ -29,8 +30,8 @@ impl EventCodec for AppCodec {
 
     fn topic_of(&self, change: &dyn AnyChange) -> Option<Topic> {
         match change.downcast()? {
-            Change::Auction(change) => Some(Topic::Auction(change.auction_id()?.0)),
-            Change::BoxOffice(change) => Some(Topic::Event(change.event_id().0)),
+            Change::Auction(change) => Some(auction_topic(change.auction_id()?.0)),
+            Change::BoxOffice(change) => Some(event_topic(change.event_id().0)),
             Change::WaitingRoom(_) | Change::Domain(_) => None,
         }
     }

@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use super::subscribe::AppTopics;
 use crate::grid::Visibility;
+use crate::topics::table::event_topic;
 
 /// The most users who are checked at an edit. The others must subscribe again, which checks them too.
 const RECHECKED_MAX: usize = 32;
@@ -26,7 +27,7 @@ const RECHECK_WAIT: Duration = Duration::from_secs(1);
 
 const fn topics_of(event: Uuid) -> [Topic; 3] {
     [
-        Topic::Event(event),
+        event_topic(event),
         Topic::Declared(show::TOPIC, event),
         Topic::Declared(order::RULES_TOPIC, event),
     ]

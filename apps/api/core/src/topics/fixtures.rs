@@ -7,7 +7,6 @@ use app_rules::auctions::auction;
 use app_rules::ticketing::box_office::{self, NewEvent, ReleaseReason, SeatIndex, SeatStates};
 use app_rules::{AuctionId, BidId, Change, EventId, HoldId, UserId};
 use gateway::protocol::pace::Pace;
-use gateway::protocol::topic::Topic;
 use gateway::topics::Outlet;
 use gateway::topics::codec::NumberedBatch;
 use gateway::topics::registry::Registry;
@@ -19,6 +18,7 @@ use uuid::Uuid;
 
 use super::layout::tests::two_sections;
 use super::seats::LoadedHall;
+use crate::topics::table::{auction_topic, event_topic};
 
 pub(super) const ID: Uuid = Uuid::from_u128(1);
 pub(super) const ANNA: UserId = UserId(Uuid::from_u128(10));
@@ -89,7 +89,7 @@ pub(super) fn taken(outlet: &Outlet) -> Vec<Value> {
 /// An outlet that is subscribed to both topics from the start of the log.
 pub(super) fn outlet() -> Arc<Outlet> {
     let outlet = Arc::new(Outlet::queue_only((16, 16), metrics::Gauge::noop()));
-    for topic in [Topic::Auction(ID), Topic::Event(ID)] {
+    for topic in [auction_topic(ID), event_topic(ID)] {
         assert!(outlet.begin(topic));
         let start = Cursor::after_entry(PartitionId(0), 0);
         outlet.opened(topic, start).expect("current");

@@ -8,7 +8,6 @@ use app_rules::{Currency, UserId};
 use bytes::Bytes;
 use gateway::convert::now;
 use gateway::protocol::message::{self, SubscribedHead};
-use gateway::protocol::topic::Topic;
 use grid_core::Cursor;
 use uuid::Uuid;
 
@@ -16,6 +15,7 @@ use super::board::{Board, MissedChanges};
 use super::layout::EventLayout;
 use crate::auctions::events::auction_event;
 use crate::protocol::view::HoldExpiredData;
+use crate::topics::table::{auction_topic, event_topic};
 
 /// The message for an auction's change: the version for the user concerned if `own` is set, or else the public one.
 pub(crate) fn auction_message(
@@ -25,7 +25,7 @@ pub(crate) fn auction_message(
     at_ms: u64,
     own: bool,
 ) -> Option<Bytes> {
-    let topic = Topic::Auction(change.auction_id()?.0);
+    let topic = auction_topic(change.auction_id()?.0);
     let (kind, data) = auction_event(change, currency, own)?;
     let cursor = Some(cursor);
     Some(message::topic(kind, topic, &data, cursor, Some(at_ms)))
@@ -51,7 +51,7 @@ pub(crate) fn hold_expired_message(
         hold_id: hold_id.0,
         seats: seats.iter().map(|seat| layout.label(*seat)).collect(),
     };
-    let topic = Topic::Event(event_id.0);
+    let topic = event_topic(event_id.0);
     let message = message::topic("hold_expired", topic, &data, None, None);
     Some((*buyer, message))
 }
@@ -64,7 +64,7 @@ pub(crate) fn seats_message(
     cursor: Cursor,
     at_ms: Option<u64>,
 ) -> Bytes {
-    let topic = Topic::Event(event_id);
+    let topic = event_topic(event_id);
     let update = board.update(seats);
     let cursor = Some(cursor);
     message::topic("seats_changed", topic, &update, cursor, at_ms)
@@ -82,7 +82,7 @@ pub(crate) fn unseen_message(
         MissedChanges::Everything => {
             let head = SubscribedHead {
                 id: None,
-                topic: Topic::Event(event_id),
+                topic: event_topic(event_id),
                 epoch,
                 updates_per_s: None,
             };

@@ -23,6 +23,7 @@ use super::layout::EventLayout;
 use super::messages::{auction_message, hold_expired_message, seats_message};
 use crate::auctions::events::owner;
 use crate::ticketing::views::each_seat;
+use crate::topics::table::event_topic;
 
 /// The changes do not start with the creation of the auction or event, so its messages cannot be rebuilt. Supply the history from
 /// its start.
@@ -94,7 +95,7 @@ impl EventReplay {
             let cursor = Cursor::after_entry(partition, index);
             let at_ms = Some(at.as_millis());
             if board.is_redrawn_after(index.saturating_sub(1)) {
-                let (topic, cursor) = (Topic::Event(event_id.0), Some(cursor));
+                let (topic, cursor) = (event_topic(event_id.0), Some(cursor));
                 let snapshot = board.snapshot();
                 messages.push(message::topic("snapshot", topic, &snapshot, cursor, at_ms));
             } else if !seats.is_empty() {

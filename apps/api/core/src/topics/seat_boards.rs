@@ -19,6 +19,7 @@ use uuid::Uuid;
 use super::board::{Board, MissedChanges};
 use super::messages::unseen_message;
 use super::seats::{EventTopic, Expiry, LoadedHall, NoBoard, ReplayedChanges};
+use crate::topics::table::event_topic;
 
 /// Returns the cursor after which the subscriber gets every event, and whether the board is loaded.
 pub(super) fn register_event(
@@ -27,7 +28,7 @@ pub(super) fn register_event(
     (key, pace): (SubscriberKey, Pace),
     outlet: Arc<Outlet>,
 ) -> (Cursor, bool) {
-    let (of, position) = (Topic::Event(event_id), registry.cursor().index);
+    let (of, position) = (event_topic(event_id), registry.cursor().index);
     registry.add_state(of, || Box::new(EventTopic::new(position)));
     let topic: &mut EventTopic = registry.state_mut(of).expect("just added");
     if topic.subscribers.insert(key, pace, outlet) {
@@ -45,7 +46,7 @@ pub(super) fn event_since(
     from: Cursor,
     user: UserId,
 ) -> Option<(Vec<Bytes>, Cursor)> {
-    let topic = registry.state::<EventTopic>(Topic::Event(event_id))?;
+    let topic = registry.state::<EventTopic>(event_topic(event_id))?;
     let current = board_cursor(registry, topic);
     // A client that is ahead must not get an older state.
     if from > current {
@@ -67,7 +68,7 @@ pub(super) fn backfill_event(
     past: ReplayedChanges,
     upto: Cursor,
 ) {
-    if let Some(topic) = registry.state_mut::<EventTopic>(Topic::Event(event_id)) {
+    if let Some(topic) = registry.state_mut::<EventTopic>(event_topic(event_id)) {
         topic.backfill(past, upto.index);
     }
 }
@@ -84,7 +85,7 @@ pub(super) fn load_board(
     loaded: LoadedHall,
 ) -> Result<(), NoBoard> {
     let position = registry.cursor().index;
-    let topic: &mut EventTopic = registry.state_mut(Topic::Event(event_id)).ok_or(NoBoard)?;
+    let topic: &mut EventTopic = registry.state_mut(event_topic(event_id)).ok_or(NoBoard)?;
     let expired = topic.load(loaded, position)?;
     // The follower delivers these with the pending seat update for the same holds.
     let dispatches = Vec::from_iter(expired.iter().map(|one| dispatch(event_id, topic, one)));
@@ -98,14 +99,14 @@ pub(super) fn with_board<T>(
     event_id: Uuid,
     read: impl FnOnce(&Board, Cursor) -> T,
 ) -> Result<T, NoBoard> {
-    let topic: &EventTopic = registry.state(Topic::Event(event_id)).ok_or(NoBoard)?;
+    let topic: &EventTopic = registry.state(event_topic(event_id)).ok_or(NoBoard)?;
     let board = topic.board.as_ref().ok_or(NoBoard)?;
     Ok(read(board, board_cursor(registry, topic)))
 }
 
 fn dispatch(event_id: Uuid, topic: &EventTopic, (cursor, buyer, message): &Expiry) -> Dispatch {
     Dispatch {
-        delivery: Delivery::new((Topic::Event(event_id), *cursor), message, IfSlow::Wait),
+        delivery: Delivery::new((event_topic(event_id), *cursor), message, IfSlow::Wait),
         audience: topic.subscribers.of(*buyer, Pace::all()),
     }
 }
@@ -196,7 +197,7 @@ mod tests {
         assert_eq!(messages[0]["data"]["seats"], json!([["A-3-1", "held"]]));
 
         let read = |json: &[u8]| serde_json::from_slice::<Value>(json).expect("JSON");
-        let late = registry.catch_up(Topic::Event(ID), &slow).expect("behind");
+        let late = registry.catch_up(event_topic(ID), &slow).expect("behind");
         assert_eq!(first_states(&read(&late)), "haahh");
         let (back, _) = event_since(&registry, ID, at(1), BEN).expect("known");
         assert_eq!(first_states(&read(&back[0])), "haahh");
@@ -219,7 +220,7 @@ mod tests {
             "A-3-1"
         );
         let update = registry
-            .catch_up(Topic::Event(ID), &anna)
+            .catch_up(event_topic(ID), &anna)
             .expect("after her hold");
         let update = serde_json::from_slice(&update).expect("JSON");
         assert_eq!(first_states(&update), "saaah");

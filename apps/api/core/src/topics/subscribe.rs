@@ -15,9 +15,9 @@ use gateway::convert::now;
 use gateway::observe::ResumedFrom;
 use gateway::protocol::message;
 use gateway::protocol::pace::Pace;
-use gateway::protocol::topic::Topic;
+use gateway::protocol::topic::{IdField, Topic};
 use gateway::topics::codec::EventCodec;
-use gateway::topics::past::{ClientCursor, Missed, ReplayError, SubscriptionStart, replay};
+use gateway::topics::resume::{ClientCursor, Missed, ReplayError, SubscriptionStart, replay};
 use gateway::topics::source::TopicSource;
 use gateway::topics::subscribe::{REPLAY_EVENTS_MAX, Resumed};
 use gateway::topics::{Hub, Opening, Subscriber};
@@ -34,7 +34,7 @@ use super::layout::EventLayout;
 use super::messages::{hold_expired_message, unseen_message};
 use super::seat_boards::{backfill_event, event_since, load_board, register_event, with_board};
 use super::seats::{LoadedHall, NoBoard, ReplayedChanges};
-use super::table::{self, current_state};
+use super::table::{self, auction_topic, current_state, event_topic};
 use crate::auctions::views::auction;
 use crate::grid::{AppGrid, no_event};
 use crate::ticketing::views::each_seat;
@@ -60,14 +60,18 @@ impl TopicSource for AppTopics {
         hub: &'a Hub,
         subscriber: &'a Subscriber,
         topic: Topic,
-        past: SubscriptionStart,
+        start: SubscriptionStart,
     ) -> Pending<'a, Opening> {
         Box::pin(async move {
             let opening = match topic {
-                Topic::Auction(id) => self.open_auction(hub, subscriber, id, past).await,
-                Topic::Event(id) => self.open_event(hub, subscriber, id, past).await,
+                Topic::ByField(IdField::AuctionId, id) => {
+                    self.open_auction(hub, subscriber, id, start).await
+                }
+                Topic::ByField(IdField::EventId, id) => {
+                    self.open_event(hub, subscriber, id, start).await
+                }
                 Topic::Declared(kind, _) => {
-                    self.open_declared(hub, subscriber, (topic, kind), past)
+                    self.open_declared(hub, subscriber, (topic, kind), start)
                         .await
                 }
             }?;
@@ -106,7 +110,7 @@ impl AppTopics {
         hub: &Hub,
         subscriber: &Subscriber,
         (topic, kind): (Topic, &str),
-        past: SubscriptionStart,
+        start: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         let declared = table::find(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
         let by = subscriber.outlet.viewer();
@@ -119,7 +123,7 @@ impl AppTopics {
         // This also authorises a resuming client, which may have lost access while it was disconnected.
         let read_state = current_state(&self.grid, by, (declared, topic.id()), registered);
         let (data, position) = match declared.kind.who {
-            Permission::Anybody | Permission::Watcher => {
+            Permission::Public | Permission::PublicByDefault => {
                 hub.current_state(topic, read_state).await?
             }
             _ => read_state
@@ -128,13 +132,13 @@ impl AppTopics {
         };
         let head = hub.head(subscriber, topic, Pace::Immediate);
         // The snapshot of a user's own topic covers all missed events.
-        let past = if topic.is_own() {
+        let start = if topic.is_own() {
             SubscriptionStart::NoCursor
         } else {
-            past
+            start
         };
         let missed = |seen| hub.missed((topic, None), seen, registered, subscriber);
-        let mut messages = match hub.resume(head, past, missed).await? {
+        let mut messages = match hub.resume(head, start, missed).await? {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
         };
@@ -150,7 +154,7 @@ impl AppTopics {
         hub: &Hub,
         subscriber: &Subscriber,
         id: Uuid,
-        past: SubscriptionStart,
+        start: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         // The lock coalesces concurrent subscribers into one query.
         let currency = match self.grid.known_currency(AuctionId(id)) {
@@ -160,7 +164,7 @@ impl AppTopics {
                 self.grid.auction_currency(AuctionId(id)).await?
             }
         };
-        let topic = Topic::Auction(id);
+        let topic = auction_topic(id);
         let registered = hub.registry_of(id).register(
             (topic, Some(currency)),
             (subscriber.key, subscriber.pace),
@@ -169,7 +173,7 @@ impl AppTopics {
         );
         let head = hub.head(subscriber, topic, subscriber.pace);
         let missed = |seen| hub.missed((topic, Some(currency)), seen, registered, subscriber);
-        let mut messages = match hub.resume(head, past, missed).await? {
+        let mut messages = match hub.resume(head, start, missed).await? {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
         };
@@ -197,7 +201,7 @@ impl AppTopics {
         hub: &Hub,
         subscriber: &Subscriber,
         id: Uuid,
-        past: SubscriptionStart,
+        start: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         // Check that the event exists before allocating state for it.
         if self.grid.known_event_currency(EventId(id)).is_none() {
@@ -218,9 +222,9 @@ impl AppTopics {
                 self.read_board(hub, id, registered).await?;
             }
         }
-        let head = hub.head(subscriber, Topic::Event(id), pace);
+        let head = hub.head(subscriber, event_topic(id), pace);
         let missed = |seen| self.missed_of_event(hub, id, seen, registered, subscriber);
-        let mut messages = match hub.resume(head, past, missed).await? {
+        let mut messages = match hub.resume(head, start, missed).await? {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
         };
@@ -297,7 +301,7 @@ impl AppTopics {
             backfill_event(&mut registry, id, past, replayed_to);
             Ok((update.into_iter().chain(own).collect(), replayed_to))
         };
-        let requester = (Topic::Event(id), subscriber.address);
+        let requester = (event_topic(id), subscriber.address);
         hub.find_missed(requester, (seen, registered), known, read)
             .await
     }

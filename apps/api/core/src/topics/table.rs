@@ -1,4 +1,4 @@
-//! The topics besides auctions and events, one line for each kind. A topic's events are the change events whose audience names it.
+//! The kinds of topic. Except for auctions and events, a topic's events are the change events whose audience names it.
 
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::{reputation, saleroom};
@@ -7,10 +7,10 @@ use app_rules::payments::{rates, wallet};
 use app_rules::ticketing::{order, show};
 use app_rules::{UserId, desk};
 use gateway::Failure;
-use gateway::calls::Permission::{Anybody, Known, Watcher};
+use gateway::calls::Permission::{LoggedIn, Public, PublicByDefault};
 use gateway::calls::TopicKind;
 use gateway::protocol::schema::{SchemaFn, output};
-use gateway::protocol::topic::OWN;
+use gateway::protocol::topic::{IdField, OWN, Topic};
 use grid::Read;
 use grid_core::Cursor;
 use serde_json::value::RawValue;
@@ -19,6 +19,14 @@ use uuid::Uuid;
 use crate::calls::domains::answer_json;
 use crate::calls::{answer, check_allowed};
 use crate::grid::AppGrid;
+
+pub(crate) const fn auction_topic(id: Uuid) -> Topic {
+    Topic::ByField(IdField::AuctionId, id)
+}
+
+pub(crate) const fn event_topic(id: Uuid) -> Topic {
+    Topic::ByField(IdField::EventId, id)
+}
 
 /// A kind of topic.
 #[derive(Debug)]
@@ -34,7 +42,7 @@ pub struct DomainTopic {
 
 pub static TOPIC_KINDS: &[DomainTopic] = &[
     DomainTopic {
-        kind: TopicKind::new(OWN, Known, Uuid::nil()),
+        kind: TopicKind::new(OWN, LoggedIn, Uuid::nil()),
         snapshot_query: |person| DomainQuery::Own {
             user: UserId(person),
         },
@@ -56,7 +64,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
     DomainTopic {
         kind: TopicKind {
             mistaken_id_field: Some("desk_id"),
-            ..TopicKind::new(desk::TOPIC, Known, desk::DESK_ID)
+            ..TopicKind::new(desk::TOPIC, LoggedIn, desk::DESK_ID)
         },
         snapshot_query: |desk_id| {
             let desk_id = Some(desk_id);
@@ -74,7 +82,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
         ],
     },
     DomainTopic {
-        kind: TopicKind::new(order::RULES_TOPIC, Watcher, Uuid::nil()),
+        kind: TopicKind::new(order::RULES_TOPIC, PublicByDefault, Uuid::nil()),
         snapshot_query: |event| {
             let event_id = app_rules::EventId(event);
             order::RulesQuery { event_id }.into()
@@ -83,7 +91,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
         events: &[("sale_rules_set", output::<order::RulesSet>())],
     },
     DomainTopic {
-        kind: TopicKind::new(show::TOPIC, Watcher, Uuid::nil()),
+        kind: TopicKind::new(show::TOPIC, PublicByDefault, Uuid::nil()),
         snapshot_query: |event| {
             let event_id = app_rules::EventId(event);
             show::ShowQuery { event_id }.into()
@@ -92,7 +100,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
         events: &[("show_changed", output::<show::Show>())],
     },
     DomainTopic {
-        kind: TopicKind::new(saleroom::TOPIC, Watcher, Uuid::nil()),
+        kind: TopicKind::new(saleroom::TOPIC, PublicByDefault, Uuid::nil()),
         snapshot_query: |sale_id| {
             saleroom::Query::from(saleroom::QueryKind::Head { sale_id }).into()
         },
@@ -105,7 +113,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
         ],
     },
     DomainTopic {
-        kind: TopicKind::new(rates::TOPIC, Anybody, rates::RATES_ID),
+        kind: TopicKind::new(rates::TOPIC, Public, rates::RATES_ID),
         snapshot_query: |_| DomainQuery::Rates,
         snapshot: output::<Option<rates::Rates>>(),
         events: &[("rates_set", output::<rates::RatesSet>())],

@@ -97,7 +97,7 @@ fn operation(call: &Call, (sent, answer): &(Option<Value>, Value)) -> Value {
         "operationId": camel(call.name),
         "summary": call.summary(),
         "security": match call.permission() {
-            Permission::Anybody | Permission::Watcher => json!([]),
+            Permission::Public | Permission::PublicByDefault => json!([]),
             _ => json!([{"trusted": []}, {"token": []}]),
         },
     });

@@ -137,15 +137,11 @@ fn query(request: &Fields) -> String {
 
 fn list(calls: &CallTable, context: &Context) -> anyhow::Result<()> {
     let access = |call: &Call| match call.permission() {
-        Permission::Anybody => "public",
-        Permission::Watcher => "public, unless viewing needs a login",
-        Permission::Bidder => "bidders",
-        Permission::Buyer => "bidders and buyers",
-        Permission::Payer => "bidders, buyers and cashiers",
+        Permission::Public => "public",
+        Permission::PublicByDefault => "public, unless viewing needs a login",
         Permission::Owner => "logged-in users, also by emailed link",
-        Permission::Known => "logged-in users",
-        Permission::Seller => "hosts and managers",
-        Permission::Steward => "hosts, stewards and managers",
+        Permission::LoggedIn => "logged-in users",
+        Permission::Application(spec) => spec.description,
         Permission::Staff => "managers",
     };
     let all: Vec<_> = calls

@@ -6,7 +6,6 @@ use app_rules::ticketing::waiting_room::{
 use app_rules::{Command, EventId, Reply as UnitReply};
 use axum::http::Method;
 use gateway::auth::random_secret;
-use gateway::calls::Permission::{Buyer, Seller};
 use gateway::calls::{Call, CallContext, Operation};
 use gateway::convert::now;
 use gateway::protocol::message::Empty;
@@ -27,6 +26,7 @@ use crate::protocol::codes;
 use crate::protocol::forms::RoomPhase;
 use crate::protocol::misplaced_terms::misplaced_term;
 use crate::protocol::waiting::{OpenBody, QueueView, RateBody, RoomBody, RoomStateView};
+use crate::roles::{BUYERS, SELLERS};
 use crate::state::CoreExt;
 
 /// The default limit of open passes, in percent of those that the unsold seats can serve.
@@ -38,27 +38,27 @@ pub fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
     let queue = "/v1/events/{id}/queue";
     vec![
-        Call::command("create_waiting_room", post("/v1/events/{id}/waiting-room"), Seller, create)
+        Call::command("create_waiting_room", post("/v1/events/{id}/waiting-room"), SELLERS, create)
             .described_as("Create a waiting room for an event.")
             .logged_as("offer")
             .creates(misplaced_term),
-        Call::command("open_waiting_room", post("/v1/events/{id}/waiting-room/open"), Seller, open)
+        Call::command("open_waiting_room", post("/v1/events/{id}/waiting-room/open"), SELLERS, open)
             .described_as("Open a waiting room: draw the order of users who joined early, and start admitting them.")
             .logged_as("run_auction"),
-        Call::command("pause_waiting_room", post("/v1/events/{id}/waiting-room/pause"), Seller, pause)
+        Call::command("pause_waiting_room", post("/v1/events/{id}/waiting-room/pause"), SELLERS, pause)
             .described_as("Pause admissions.")
             .logged_as("run_auction"),
-        Call::command("resume_waiting_room", post("/v1/events/{id}/waiting-room/resume"), Seller, resume)
+        Call::command("resume_waiting_room", post("/v1/events/{id}/waiting-room/resume"), SELLERS, resume)
             .described_as("Resume admissions.")
             .logged_as("run_auction"),
-        Call::command("rate_waiting_room", post("/v1/events/{id}/waiting-room/rate"), Seller, rate)
+        Call::command("rate_waiting_room", post("/v1/events/{id}/waiting-room/rate"), SELLERS, rate)
             .described_as("Set how many users are admitted per minute.")
             .logged_as("run_auction"),
-        Call::lenient("join_queue", post(queue), Buyer, join).with_inbox(new_inbox)
+        Call::lenient("join_queue", post(queue), BUYERS, join).with_inbox(new_inbox)
             .quota(Quota::Commands)
             .described_as("Join an event's waiting room, or get the caller's existing place. On a WebSocket, position updates follow.")
             .logged_as("buy_seats"),
-        Call::lenient("leave_queue", (Method::DELETE, queue), Buyer, leave)
+        Call::lenient("leave_queue", (Method::DELETE, queue), BUYERS, leave)
             .quota(Quota::Commands)
             .described_as("Give up the caller's place or pass.")
             .logged_as("buy_seats")

@@ -8,13 +8,13 @@ use app_rules::ticketing::waiting_room::{EntryStatus, Marker, Phase, PlaceView, 
 use app_rules::{EventId, UserId};
 use gateway::cache::Cache;
 use gateway::protocol::message;
-use gateway::protocol::topic::Topic;
 use parking_lot::Mutex;
 use tickets::TicketSigner;
 
 use super::mailbox::Mailbox;
 use super::views::{pass_of, position, state_of, waiting_state};
 use crate::protocol::waiting::{Position, PositionData};
+use crate::topics::table::event_topic;
 
 /// Events that are remembered to have a waiting room.
 const ROOMS_CACHED_MAX: usize = 4_096;
@@ -257,7 +257,7 @@ impl Waiter {
             return;
         }
         self.notified = Some((state, position, Instant::now()));
-        let topic = Topic::Event(event_id.0);
+        let topic = event_topic(event_id.0);
         let message = match pass_of(signer, event_id, user, place) {
             Some(pass) => message::topic("admitted", topic, &pass, None, None),
             None => {
@@ -292,7 +292,7 @@ impl Waiter {
         }
         self.notified = Some((state, position, now));
         let data = PositionData { state, position };
-        let topic = Topic::Event(event_id.0);
+        let topic = event_topic(event_id.0);
         let message = message::topic("queue_position", topic, &data, None, None);
         self.mailbox.put(event_id, message);
         true

@@ -3,7 +3,7 @@
 use app_rules::ticketing::waiting_room::{Answer, Query};
 use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use axum::http::Method;
-use gateway::calls::Permission::{Buyer, Watcher};
+use gateway::calls::Permission::PublicByDefault;
 use gateway::calls::{Call, CallContext, Cost, Positioned};
 use gateway::protocol::page::{Page, Paging};
 use gateway::{Failure, Shared};
@@ -15,25 +15,26 @@ use super::lookup::{marker_of, no_room, query_room};
 use super::views;
 use crate::calls::context::{ContextExt, check_visible};
 use crate::protocol::waiting::{OrderView, QueueView, RoomStateView};
+use crate::roles::BUYERS;
 use crate::state::CoreExt;
 
 pub fn calls() -> Vec<Call> {
     let get = |path| (Method::GET, path);
     vec![
-        Call::query("queue_place", get("/v1/events/{id}/queue"), Buyer, place)
+        Call::query("queue_place", get("/v1/events/{id}/queue"), BUYERS, place)
             .described_as("Get the caller's place in an event's waiting room.")
             .logged_as("buy_seats"),
         Call::query(
             "waiting_room",
             get("/v1/events/{id}/waiting-room"),
-            Watcher,
+            PublicByDefault,
             room,
         )
         .described_as("Get the state of an event's waiting room."),
         Call::query(
             "waiting_order",
             get("/v1/events/{id}/waiting-room/order"),
-            Watcher,
+            PublicByDefault,
             order,
         )
         .described_as("List the early entries by number, to verify the lottery's order.")

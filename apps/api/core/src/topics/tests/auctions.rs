@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use app_rules::{Change, Currency};
 use gateway::protocol::pace::Pace;
-use gateway::protocol::topic::Topic;
 use gateway::topics::EndReason;
 use gateway::topics::registry::Registry;
 use grid_core::{Cursor, PartitionId};
@@ -13,6 +12,7 @@ use uuid::Uuid;
 
 use crate::topics::codec::AppCodec;
 use crate::topics::fixtures::{ANNA, BEN, ID, at_once, batch, bid_of, deliver, outlet, taken};
+use crate::topics::table::auction_topic;
 
 fn bid(auction: Uuid) -> Change {
     bid_of(ANNA, auction, 10_000)
@@ -25,14 +25,14 @@ fn every_subscriber_gets_an_auction_event_and_its_owner_a_personal_version() {
     let (anna, ben) = (outlet(), outlet());
     registry.restart(7);
     let from = registry.register(
-        (Topic::Auction(ID), Some(euro)),
+        (auction_topic(ID), Some(euro)),
         at_once(ANNA, 1),
         false,
         Arc::clone(&anna),
     );
     assert_eq!(from, Cursor::after_entry(PartitionId(3), 7));
     registry.register(
-        (Topic::Auction(ID), Some(euro)),
+        (auction_topic(ID), Some(euro)),
         at_once(BEN, 2),
         false,
         Arc::clone(&ben),
@@ -46,7 +46,7 @@ fn every_subscriber_gets_an_auction_event_and_its_owner_a_personal_version() {
     assert_eq!(for_ben[0]["cursor"], "3:8:1");
     assert_eq!(for_ben[0]["timestamp"], 1_008);
 
-    registry.unregister(Topic::Auction(ID), (BEN, 2));
+    registry.unregister(auction_topic(ID), (BEN, 2));
     registry.dispatch(&batch(9, vec![bid(ID)]));
     deliver(&mut registry);
     assert_eq!((taken(&anna).len(), taken(&ben).len()), (1, 0));
@@ -59,7 +59,7 @@ fn a_feed_restart_disconnects_all_subscribers() {
     let euro = Currency::from_code("EUR").expect("known");
     let anna = outlet();
     registry.register(
-        (Topic::Auction(ID), Some(euro)),
+        (auction_topic(ID), Some(euro)),
         at_once(ANNA, 1),
         false,
         Arc::clone(&anna),
@@ -74,13 +74,13 @@ fn recent_events_stay_cached_after_the_last_subscriber_leaves() {
     let mut registry = Registry::new(PartitionId(0), "epoch", &AppCodec);
     let euro = Currency::from_code("EUR").expect("known");
     let from = registry.register(
-        (Topic::Auction(ID), Some(euro)),
+        (auction_topic(ID), Some(euro)),
         at_once(BEN, 1),
         false,
         outlet(),
     );
     registry.dispatch(&batch(1, vec![bid(ID)]));
-    registry.unregister(Topic::Auction(ID), (BEN, 1));
+    registry.unregister(auction_topic(ID), (BEN, 1));
     registry.dispatch(&batch(2, vec![bid(ID)]));
     assert_eq!(
         registry.take_dispatches().len(),
@@ -88,13 +88,13 @@ fn recent_events_stay_cached_after_the_last_subscriber_leaves() {
         "the second event has no subscriber"
     );
     registry.register(
-        (Topic::Auction(ID), Some(euro)),
+        (auction_topic(ID), Some(euro)),
         at_once(ANNA, 2),
         false,
         outlet(),
     );
     let (events, upto) = registry
-        .since(Topic::Auction(ID), from, (ANNA, Pace::Immediate))
+        .since(auction_topic(ID), from, (ANNA, Pace::Immediate))
         .expect("known");
     assert_eq!((events.len(), upto.index), (2, 2));
     let event: Value = serde_json::from_slice(&events[1]).expect("JSON");
@@ -102,7 +102,7 @@ fn recent_events_stay_cached_after_the_last_subscriber_leaves() {
     let before = Cursor::after_entry(PartitionId(0), 0);
     let unknown = Cursor { seq: 0, ..before };
     assert_eq!(
-        registry.since(Topic::Auction(ID), unknown, (ANNA, Pace::Immediate)),
+        registry.since(auction_topic(ID), unknown, (ANNA, Pace::Immediate)),
         None
     );
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use app_rules::auctions::auction::{self, NotSoldReason, Outcome};
 use app_rules::{AuctionId, Change, Currency, UserId};
 use gateway::protocol::pace::Pace;
-use gateway::protocol::topic::Topic;
 use gateway::topics::Outlet;
 use gateway::topics::registry::Registry;
 use grid_core::{PartitionId, Timestamp};
@@ -16,6 +15,7 @@ use crate::topics::fixtures::{
     ANNA, BEN, ID, at_once, batch, bid_of, deliver, expired, held, loaded, outlet, taken,
 };
 use crate::topics::seat_boards::{load_board, register_event};
+use crate::topics::table::{auction_topic, event_topic};
 
 const MERGED: Pace = Pace::Merged(1);
 
@@ -41,7 +41,7 @@ fn watcher(registry: &mut Registry, user: UserId, pace: Pace) -> Arc<Outlet> {
     let euro = Currency::from_code("EUR").expect("known");
     let outlet = outlet();
     registry.register(
-        (Topic::Auction(ID), Some(euro)),
+        (auction_topic(ID), Some(euro)),
         ((user, 1), pace),
         false,
         Arc::clone(&outlet),
@@ -120,7 +120,7 @@ fn own_bids_are_sent_individually_among_merged_prices() {
     // A resuming client gets the same messages.
     let since = |user| {
         let (past, _) = registry
-            .since(Topic::Auction(ID), from, (user, MERGED))
+            .since(auction_topic(ID), from, (user, MERGED))
             .expect("known");
         let messages = past
             .iter()
@@ -193,7 +193,7 @@ fn seat_changes_are_merged_and_an_expired_hold_is_sent_to_its_holder() {
     assert_eq!(kinds, [r#""hold_expired""#]);
     assert_eq!(
         anna.behind(),
-        Some(Topic::Event(ID)),
+        Some(event_topic(ID)),
         "her seats follow the queued update"
     );
     registry.publish(Pace::Immediate);
@@ -216,8 +216,8 @@ fn a_slow_watcher_gets_one_update_about_all_it_missed() {
     delivered(&mut registry, 2, held(1));
     delivered(&mut registry, 3, expired(1));
     assert_eq!(taken(&ben).len(), 1, "the first waits in its queue");
-    assert_eq!(ben.behind(), Some(Topic::Event(ID)));
-    let merged = registry.catch_up(Topic::Event(ID), &ben).expect("behind");
+    assert_eq!(ben.behind(), Some(event_topic(ID)));
+    let merged = registry.catch_up(event_topic(ID), &ben).expect("behind");
     let merged: Value = serde_json::from_slice(&merged).expect("JSON");
     assert_eq!(merged["data"]["seats"], json!([["A-1-2", "available"]]));
     assert_eq!(merged["cursor"], "0:3:4294967295");
