@@ -185,15 +185,15 @@ impl StoredHistory {
         } else {
             ""
         };
-        // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
+        // A row conflict's dead letter is only a note: its change is also in `changes`.
         let mut rows = sqlx::query_as::<_, EncodedChange>(AssertSqlSafe(format!(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
                  SELECT log_index, seq, at, payload::text AS payload FROM changes
                  WHERE entity = $1 AND partition = $2 AND log_index BETWEEN $3 AND $4 {kinds}
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter
-                 WHERE entity = $1 AND partition = $2 AND reason <> 'seat_sold_twice'
+                 WHERE entity = $1 AND partition = $2 AND reason IN ('rejected', 'behind')
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter_dropped
-                 WHERE entity = $1 AND partition = $2 AND reason NOT IN ('seat_sold_twice', 'left_out')
+                 WHERE entity = $1 AND partition = $2 AND reason IN ('rejected', 'behind')
              ) AS of_entity ORDER BY log_index, seq",
         )))
         .bind(self.entity)

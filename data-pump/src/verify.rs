@@ -50,7 +50,7 @@ read_by_name! {
         pub seq: i32,
         pub kind: String,
         pub entity: Uuid,
-        /// `rejected`, `behind` (blocked by an earlier dead letter of its entity) or `seat_sold_twice`.
+        /// `rejected`, `behind` (blocked by an earlier dead letter of its entity) or the reason of a row conflict.
         pub reason: String,
         pub error: String,
     }
@@ -172,9 +172,9 @@ impl Verifier {
                  SELECT FROM (
                      SELECT partition, log_index, seq FROM changes
                      UNION ALL SELECT partition, log_index, seq FROM dead_letter
-                     WHERE reason <> 'seat_sold_twice'
+                     WHERE reason IN ('rejected', 'behind')
                      UNION ALL SELECT partition, log_index, seq FROM dead_letter_dropped
-                     WHERE reason <> 'seat_sold_twice'
+                     WHERE reason IN ('rejected', 'behind', 'left_out')
                  ) AS known
                  GROUP BY partition, log_index
                  HAVING min(seq) <> 0 OR max(seq) + 1 <> count(*)

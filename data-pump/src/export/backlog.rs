@@ -34,7 +34,7 @@ const EXTENT: &str = "SELECT c.applied_index, greatest(c.filled_index, cut.last_
      FROM pump_checkpoint c LEFT JOIN audit_cut cut USING (partition)
      WHERE c.partition = $1 AND c.grid_id = $2";
 
-/// A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
+/// A row conflict's dead letter is only a note: its change is also in `changes`.
 const PAGE: &str = "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
          (SELECT log_index, seq, at, payload::text AS payload FROM changes
           WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4
@@ -42,9 +42,9 @@ const PAGE: &str = "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigi
             AND at >= to_timestamp($5::bigint / 1000)
           ORDER BY log_index, seq LIMIT $6)
          UNION ALL SELECT log_index, seq, at, payload FROM dead_letter
-         WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason <> 'seat_sold_twice'
+         WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason IN ('rejected', 'behind')
          UNION ALL SELECT log_index, seq, at, payload FROM dead_letter_dropped
-         WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason NOT IN ('seat_sold_twice', 'left_out')
+         WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason IN ('rejected', 'behind')
      ) AS page ORDER BY log_index, seq LIMIT $6";
 
 /// The lowest index of all restores between the grid `$1` and the grid `$2`, which owns the database now.

@@ -53,6 +53,8 @@ pub struct BatchOutcome {
 pub struct Conflict {
     pub log_index: i64,
     pub seq: i32,
+    /// Stored in `dead_letter.reason`. The pump reserves `rejected`, `behind` and `left_out`.
+    pub reason: &'static str,
     pub description: String,
 }
 

@@ -20,7 +20,7 @@ use crate::projections::values::LoggedChange;
 
 /// Why a change is dead-lettered.
 pub(super) struct DeadLetterCause<'a> {
-    /// `rejected`, `behind` or `seat_sold_twice`; see the table's SQL comment.
+    /// `rejected`, `behind` or the reason of a row conflict; see the table's SQL comment.
     pub(super) reason: &'static str,
     /// The database's error code, if any.
     pub(super) sqlstate: Option<&'a str>,
@@ -123,7 +123,7 @@ impl DeadLetterTracker {
         Ok(())
     }
 
-    /// Adds the row counts, and dead-letters changes with conflicts. The stored reason of any conflict is `seat_sold_twice`.
+    /// Adds the row counts, and dead-letters changes with conflicts. A change gets the reason of its first conflict.
     pub(super) async fn add_applied(
         &mut self,
         connection: &mut PgConnection,
@@ -147,7 +147,7 @@ impl DeadLetterTracker {
             });
             if let Some(change) = change {
                 let cause = DeadLetterCause {
-                    reason: "seat_sold_twice",
+                    reason: first.reason,
                     sqlstate: None,
                     error: &text,
                 };

@@ -73,7 +73,7 @@ read_by_name! {
         pub at_ms: i64,
         pub kind: String,
         pub entity: Uuid,
-        /// `rejected`, `behind` or `seat_sold_twice`.
+        /// `rejected`, `behind` or the reason of a row conflict.
         pub reason: String,
         pub sqlstate: Option<String>,
         pub error: String,

@@ -89,6 +89,7 @@ fn ticket_conflict((log_index, seq, seat, new, existing): (i64, i32, i32, Uuid, 
     Conflict {
         log_index,
         seq,
+        reason: "seat_sold_twice",
         description: format!("seat {seat} has ticket {existing}, not {new}"),
     }
 }
