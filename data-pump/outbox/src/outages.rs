@@ -22,7 +22,7 @@ const PROBE: &str = "trial";
 /// An external service and its status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExternalService {
-    /// One of [`ExternalService::NAMES`].
+    /// [`WEBHOOK_RECEIVER`], or one of [`JobRunner::service_names`](crate::JobRunner::service_names).
     pub name: String,
     /// Its host and port, as configured.
     pub host: String,
@@ -57,14 +57,8 @@ impl MonitoredService {
     }
 }
 
-impl ExternalService {
-    /// The values of [`ExternalService::name`]: `provider` is the operator's own (`payments.provider_url`), and `signal` is any webhook
-    /// receiver.
-    pub const NAMES: [&str; 5] = ["stripe", "yookassa", "provider", "mail", WEBHOOK_RECEIVER];
-}
-
 /// The service name of all webhook receivers.
-pub(crate) const WEBHOOK_RECEIVER: &str = "signal";
+pub const WEBHOOK_RECEIVER: &str = "signal";
 
 /// A URL's host and port, without its credentials.
 pub fn host(url: &str) -> String {
@@ -314,7 +308,7 @@ mod tests {
         let hosts = [
             ("smtps://house:secret@smtp.example.com", "smtp.example.com"),
             ("smtp://127.0.0.1:25?tls=required", "127.0.0.1:25"),
-            ("https://api.stripe.com/v1", "api.stripe.com"),
+            ("https://api.example.com/v1", "api.example.com"),
             ("se cret", "an address that cannot be read"),
         ];
         for (url, expected) in hosts {

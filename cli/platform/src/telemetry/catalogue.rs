@@ -24,6 +24,8 @@ pub(super) enum Labels {
     Partition,
     /// A label's name and its fixed values, with one series for each value.
     Values(&'static str, &'static [&'static str]),
+    /// A label's name and its documented values. The code that records the metric registers those that apply to the grid.
+    SomeValues(&'static str, &'static [&'static str]),
     /// One for each partition and label value.
     PartitionAndValues(&'static str, &'static [&'static str]),
     /// The label values are not fixed; the code that records the metric registers them.
@@ -59,6 +61,7 @@ macro_rules! labels {
         Labels::PartitionAndValues(stringify!($label), &[$(stringify!($word)),*])
     };
     ($label:ident: $($word:ident)*) => { Labels::Values(stringify!($label), &[$(stringify!($word)),*]) };
+    (some $label:ident: $($word:ident)*) => { Labels::SomeValues(stringify!($label), &[$(stringify!($word)),*]) };
     (each $($label:ident)*) => { Labels::Counted(&[$(stringify!($label)),*]) };
 }
 
@@ -99,9 +102,9 @@ pub(super) const SECTIONS: &[Section] = &[
         title: "Outbox and external services",
         on_standalone_gateways: false,
         metrics: metrics! {
-            Gauge Seconds grid_outside_trouble_seconds [service: stripe yookassa provider mail signal] "duration of an external service's current outage, or 0; for webhook receivers (`signal`), the longest"
+            Gauge Seconds grid_outside_trouble_seconds [some service: stripe yookassa provider mail signal] "duration of an external service's current outage, or 0; for webhook receivers (`signal`), the longest"
             Gauge Count grid_errands_open [partition] "open outbox jobs, such as payments in progress; on the leader and its followers"
-            Gauge Count grid_errands_stuck [kind: payment refund receipt payout mail phone signal unknown request] "outbox jobs that have been failing on the node for over a minute"
+            Gauge Count grid_errands_stuck [some kind: payment refund receipt payout mail phone signal unknown request] "outbox jobs that have been failing on the node for over a minute"
             Gauge Count grid_errands_given_up [partition] "failed outbox jobs, no longer retried"
             Counter Count grid_mails_total [outcome: sent refused] +apps "emails that the mail server accepted or rejected"
             Gauge Count grid_mails_waiting [] +apps "emails queued on the node"

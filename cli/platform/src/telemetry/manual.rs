@@ -18,7 +18,9 @@ fn row(metric: &Metric) -> String {
     let (labels, words) = match metric.labels {
         Labels::None => (String::new(), None),
         Labels::Partition => ("{partition}".to_owned(), None),
-        Labels::Values(label, words) => (format!("{{{label}}}"), Some((label, words))),
+        Labels::Values(label, words) | Labels::SomeValues(label, words) => {
+            (format!("{{{label}}}"), Some((label, words)))
+        }
         Labels::PartitionAndValues(label, words) => {
             (format!("{{partition,{label}}}"), Some((label, words)))
         }

@@ -140,7 +140,10 @@ impl Metric {
                     self.register_series(vec![Label::from_static_parts(label, value)]);
                 }
             }
-            Labels::Partition | Labels::PartitionAndValues(..) | Labels::Counted(_) => {}
+            Labels::Partition
+            | Labels::PartitionAndValues(..)
+            | Labels::SomeValues(..)
+            | Labels::Counted(_) => {}
         }
     }
 
@@ -155,7 +158,7 @@ impl Metric {
                     self.register_series(vec![partition.clone(), value]);
                 }
             }
-            Labels::None | Labels::Values(..) | Labels::Counted(_) => {}
+            Labels::None | Labels::Values(..) | Labels::SomeValues(..) | Labels::Counted(_) => {}
         }
     }
 }

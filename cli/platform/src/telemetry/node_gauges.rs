@@ -2,7 +2,9 @@
 
 use grid::{GridClient, META, ReplicaRole};
 use metrics::gauge;
-use outbox::{ExternalService, ExternalServices, Progress};
+use outbox::outages::WEBHOOK_RECEIVER;
+use outbox::{ExternalServices, Progress};
+use processing_unit::messages::JobKind;
 use processing_unit::{Platform, UnitKind};
 
 use super::stale::LocalReplicas;
@@ -12,6 +14,8 @@ pub(crate) struct NodeGauges {
     pub(crate) kind: &'static dyn UnitKind,
     pub(crate) client: GridClient<Platform>,
     pub(crate) services: ExternalServices,
+    pub(crate) service_names: &'static [&'static str],
+    pub(crate) job_kinds: &'static [JobKind],
     pub(crate) progress: Progress,
     pub(crate) publish_apps: Box<dyn Fn() + Send + Sync>,
 }
@@ -46,14 +50,14 @@ impl NodeGauges {
 
     fn publish_outbox(&self) {
         let services = self.services.read();
-        for name in ExternalService::NAMES {
+        for name in self.service_names.iter().copied().chain([WEBHOOK_RECEIVER]) {
             let services = services.iter().filter(|service| service.name == name);
             let outages = services.filter_map(|service| service.trouble.as_ref());
             let lasts_s = outages.map(|outage| outage.lasts_s).max();
             let lasts_s = lasts_s.unwrap_or_default();
             gauge!("grid_outside_trouble_seconds", "service" => name).set(lasts_s as f64);
         }
-        for (kind, count) in self.progress.stuck() {
+        for (kind, count) in self.progress.stuck(self.job_kinds) {
             gauge!("grid_errands_stuck", "kind" => kind.as_str()).set(count as f64);
         }
         gauge!("grid_signals_waiting").set(self.progress.waiting(outbox::WEBHOOK_QUEUE) as f64);

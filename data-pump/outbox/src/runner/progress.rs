@@ -52,10 +52,10 @@ impl Progress {
         queues.any(|(spec, schedule)| *spec == queue && schedule.lock().has_failures())
     }
 
-    /// The number of jobs of each kind that have been failing for over a minute.
+    /// The number of jobs of each kind that have been failing for over a minute. `kinds` are listed even without such jobs.
     #[must_use]
-    pub fn stuck(&self) -> BTreeMap<JobKind, u64> {
-        let mut stuck: BTreeMap<_, _> = JobKind::ALL.map(|kind| (kind, 0)).into();
+    pub fn stuck(&self, kinds: &[JobKind]) -> BTreeMap<JobKind, u64> {
+        let mut stuck: BTreeMap<_, _> = kinds.iter().map(|kind| (*kind, 0)).collect();
         let Some(since) = Instant::now().checked_sub(STUCK_AFTER) else {
             return stuck;
         };

@@ -16,6 +16,7 @@ use grid::jobs::{self, Job, JobSpec};
 use outbox::outages::MonitoredService;
 use outbox::{JobRunner, Priority, QUEUE_GRACE, QueueSpec, RunningJob, Step, WEBHOOK_QUEUE};
 use processing_unit::Platform;
+use processing_unit::messages::JobKind;
 
 use crate::mail::{CONNECTIONS_MAX, Mailer, drop_if_stale};
 use crate::net::service::Retry;
@@ -156,6 +157,15 @@ impl JobRunner for AppJobRunner {
 
     fn is_down(&self, queue: QueueSpec) -> bool {
         queue == MAIL_QUEUE && self.mailer.as_ref().is_some_and(Mailer::is_server_down)
+    }
+
+    fn job_kinds(&self) -> &'static [JobKind] {
+        &JobKind::ALL
+    }
+
+    /// `provider` is the operator's own, at `payments.provider_url`.
+    fn service_names(&self) -> &'static [&'static str] {
+        &["stripe", "yookassa", "provider", "mail"]
     }
 
     fn services(&self) -> Vec<MonitoredService> {

@@ -26,6 +26,7 @@ pub(crate) fn start(
 ) -> (DropGuard, NodeGauges) {
     let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key))
         .with_services(&settings.services);
+    let (service_names, job_kinds) = (runner.service_names(), runner.job_kinds());
     let outbox = Outbox::new(apps.kind(), runner, Some(webhooks));
     let (services, progress) = (outbox.services(), outbox.progress());
     let stop = CancellationToken::new();
@@ -40,6 +41,8 @@ pub(crate) fn start(
         publish_apps: apps.gauges(client.clone(), progress.clone()),
         client,
         services,
+        service_names,
+        job_kinds,
         progress,
     };
     (stop.drop_guard(), gauges)
