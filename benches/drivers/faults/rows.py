@@ -174,6 +174,7 @@ async def all_disks_stalled(trial: Trial) -> AsyncIterator[None]:
             rush.create_task(trial.load.burst(gateways[number % len(gateways)], BURST_WRITES))
         await asyncio.sleep(OUTAGE_S)
         has_stalled = await becomes_true(lambda: any(disk.has_delayed for disk in disks))
+        trial.require(len(trial.load.sent_between(start)) >= RUSH_WRITES, "the rush missed the stall")
         trial.require(has_stalled, "the fault had no effect: the binary must link the C library dynamically")
         is_acknowledged = any(write.outcome is Outcome.ACKNOWLEDGED for write in trial.load.sent_between(start))
         trial.require(not is_acknowledged, "a write was acknowledged although no disk could store it")

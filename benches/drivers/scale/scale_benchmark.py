@@ -79,15 +79,18 @@ def operate(cluster: Cluster, size_gb: float, is_smoke: bool) -> Result:
     events, rows = len(workload.events), workload.items * filler_unit.ROWS
     print(f"  at rest: {gigabytes(result.rest)}; {events:,} events of {HALL_ROWS * ROW_SEATS:,} seats, {rows:,} rows")
     with workload.writing_steadily():
+        workload.await_steady_write()
         with step("snapshot"):
             cluster.run("snapshot", "take")
         result.snapshots = {node: newest_snapshots_bytes(cluster.node_directory(node)) for node in FOUNDERS}
         print(f"  newest snapshots: {gigabytes(result.snapshots)}")
         with step("kill and restart"):
             cluster.stop(KILLED)
+            workload.await_steady_write()
             cluster.start(KILLED)
         with step("replace"):
             cluster.stop(REPLACED, how=signal.SIGTERM)
+            workload.await_steady_write()
             shutil.rmtree(cluster.node_directory(REPLACED))
             cluster.start(REPLACEMENT)
             cluster.run("node", "replace", str(REPLACED), "--with", str(REPLACEMENT), "--yes")

@@ -124,8 +124,13 @@ class Workload:
                 yield
             finally:
                 stop.set()
-            for writer in writers:
-                writer.result()
+                for writer in writers:
+                    writer.result()
+
+    def await_steady_write(self) -> None:
+        """Waits for a write that is sent after this call. Each writer may have an earlier one in flight."""
+        wanted = len(self.steady) + STEADY_WRITERS + 1
+        self._cluster.wait("a steady write", lambda: len(self.steady) >= wanted)
 
     def _item(self, number: int) -> str:
         return f"/v1/units/filler{number % self._units}/item/{number}"

@@ -50,6 +50,7 @@ async fn a_wiped_founder_of_a_grid_of_one_does_not_elect_itself() {
     cluster.stop(1).await;
     std::fs::remove_dir_all(cluster.directory(1)).expect("wiped");
     cluster.restart(1).await;
+    writer.progress().await;
     let map = wait_until_settled(&client, |map| {
         map.nodes[&1].incarnation != before.nodes[&1].incarnation
             && map.groups.values().all(|group| group.replicas.len() == 3)

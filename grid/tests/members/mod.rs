@@ -205,6 +205,7 @@ async fn a_node_joins_and_another_is_drained_and_removed_under_writes() {
         planned.expect("answered").expect("possible").moves,
         preview.moves
     );
+    writer.progress().await;
     wait_until_settled(&client, |map| !map.holds_anything(2)).await;
     until("its replicas are gone", || {
         cluster.client(2).local_partitions().count() == 0
@@ -269,6 +270,7 @@ async fn a_wiped_disk_comes_back_as_a_learner_and_is_rebuilt() {
     cluster.stop(1).await;
     std::fs::remove_dir_all(cluster.directory(1)).expect("wiped");
     cluster.restart(1).await;
+    writer.progress().await;
 
     let map = wait_until_settled(&client, |map| {
         map.nodes[&1].incarnation != before.nodes[&1].incarnation && map.load(1) > 0
@@ -288,9 +290,11 @@ async fn a_wiped_disk_comes_back_as_a_learner_and_is_rebuilt() {
 
     // This time only the node's WAL is lost. Its remaining data must not be trusted either.
     let writer = Writer::start(client.clone(), 2);
+    writer.progress().await;
     cluster.stop(1).await;
     std::fs::remove_dir_all(cluster.directory(1).join("wal")).expect("wiped");
     cluster.restart(1).await;
+    writer.progress().await;
     let again = wait_until_settled(&client, |now| {
         now.nodes[&1].incarnation != map.nodes[&1].incarnation && now.load(1) > 0
     })

@@ -51,6 +51,7 @@ async fn restarts_while_a_node_drains_over_slow_links_lose_no_write() {
             .find(|line| line.contains("the handover has ended"));
         let ended = ended.expect("the log reports the handover");
         assert!(ended.contains("left=0"), "{ended}");
+        cluster.crowd.await_holds(&NODES, 1).await;
         cluster.nodes.run_node(node);
         cluster.nodes.await_ready(node).await;
     }

@@ -1,9 +1,11 @@
 //! Exactly-once execution. Leaders are killed between commit and reply, and a retry with the same idempotency key returns the
 //! outcome of each command from the next leader.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::Instant;
 
+use futures_util::{StreamExt, stream};
 use grid_core::SlotLayout;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -11,8 +13,10 @@ use uuid::Uuid;
 
 use crate::support::{Grid, TIMEOUT, person, short_or_full, sigkill, text, wait_for};
 
-/// The number of buyers with a hold in flight at each kill.
-const BUYERS: u128 = 24;
+/// The number of buyers for each kill.
+const BUYERS: u128 = 72;
+/// The number of buyers with a request in flight.
+const CONCURRENT_BUYERS: usize = 24;
 
 fn leader_of(grid: &Grid, partition: u32) -> Option<u64> {
     let status = grid.run(&["status"]).done();
@@ -65,8 +69,8 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
     let http = http_client::plain();
     let mut holds = BTreeSet::new();
     // For each kill, the number of holds that are done before it.
-    let kill_points = short_or_full(&[0, 8][..], &[0, 4, 8, 12, 16]);
-    for (kill, &done) in (0..).zip(kill_points) {
+    let kill_points = short_or_full(&[1_u32, 30][..], &[1, 8, 16, 30, 40]);
+    for (kill, &done) in (0_u128..).zip(kill_points) {
         let victim = wait_for("the partition is led", async || {
             leader_of(&grid, partition.0)
         })
@@ -75,27 +79,26 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
         // The gateway of a surviving node. Nodes are numbered from 1.
         let gateway = usize::try_from(victim % 3).expect("small");
         let url = format!("{}/v1/events/{event_id}/holds", grid.gateway(gateway));
-        let buyers: Vec<_> = (0..BUYERS)
-            .map(|buyer| {
-                let (http, url) = (http.clone(), url.clone());
-                let buyer = person(1_000 + kill * BUYERS + buyer);
-                tokio::spawn(async move {
-                    let key = format!("hold-{kill}");
-                    let first = hold(&http, &url, buyer, &key).await;
-                    // Retry once more, as if the reply had been lost.
-                    let again = hold(&http, &url, buyer, &key).await;
-                    (first, again)
-                })
-            })
-            .collect();
-        wait_for("holds are under way", async || {
-            let finished = buyers.iter().filter(|task| task.is_finished()).count();
-            (finished >= done).then_some(())
-        })
-        .await;
-        sigkill(process);
-        for task in buyers {
-            let (first, again) = task.await.expect("the buyer's task ends");
+        let key = format!("hold-{kill}");
+        let (acknowledged, begun_after_kill) = (Cell::new(0_u32), Cell::new(0_u32));
+        let buy = async |number: u128| {
+            let buyer = person(1_000 + kill * BUYERS + number);
+            if acknowledged.get() >= done {
+                begun_after_kill.set(begun_after_kill.get() + 1);
+            }
+            let first = hold(&http, &url, buyer, &key).await;
+            acknowledged.set(acknowledged.get() + 1);
+            // A buyer kills the leader, so the others cannot finish first.
+            if acknowledged.get() == done {
+                sigkill(process);
+            }
+            // Retry once more, as if the reply had been lost.
+            (first, hold(&http, &url, buyer, &key).await)
+        };
+        let buyers = stream::iter(0..BUYERS).map(|number| Box::pin(buy(number)));
+        let replies: Vec<_> = buyers.buffer_unordered(CONCURRENT_BUYERS).collect().await;
+        assert!(begun_after_kill.get() > 0, "the load outlasts the kill");
+        for (first, again) in replies {
             assert_eq!(first, again, "the remembered reply");
             assert!(holds.insert(first), "every buyer has a hold of their own");
         }

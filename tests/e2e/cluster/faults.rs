@@ -1,58 +1,33 @@
 //! Killed processes: no acknowledged write is lost, and the grid recovers.
 
-use std::io::Read;
-
 use serde_json::{Value, json};
 
-use crate::support::{
-    Grid, grid as run_grid, is_running, person, short_or_full, sigkill, sold, text, wait_for,
-};
+use crate::support::sale::RunningSale;
+use crate::support::{Grid, grid as run_grid, is_running, person, sigkill, text, wait_for};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_node_loses_no_acknowledged_write() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.import_venue();
-    let event_id = text(&event["event_id"]).to_owned();
-    let path = format!("/v1/events/{event_id}");
-
-    let mut load = grid.spawn(&[
-        "load",
-        "onsale",
-        "--connections",
-        "20",
-        "--rate",
-        "100",
-        "--duration",
-        short_or_full("5s", "10s"),
-    ]);
-    wait_for("the sale is under way", async || {
-        (sold(&grid.get(&path, person(1)).await) > 20).then_some(())
-    })
-    .await;
+    let sale = RunningSale::start(&grid, 20, 100).await;
     let victim = leader_of_most(&grid);
     let before = grid.node_pid(victim);
     sigkill(before);
-    let mut output = String::new();
-    let read = load
-        .stdout
-        .take()
-        .expect("piped")
-        .read_to_string(&mut output);
-    let status = load.wait().expect("our child");
-    read.expect("readable");
-    let report: Value = serde_json::from_str(&output).unwrap_or_else(|_| panic!("JSON: {output}"));
-    assert!(status.success(), "{report:#}");
-    let check = &report["runs"][0]["check"];
+    let survivor = grid.gateway(victim as usize % 3);
+    sale.await_purchases(survivor).await;
+    wait_for("the node serves again", async || {
+        (grid.node_pid(victim) != before && grid.run(&["status"]).json["state"] == "healthy")
+            .then_some(())
+    })
+    .await;
+    let report = sale.finish();
+    let (figures, check) = (&report["figures"], &report["check"]);
+    assert!(figures["disconnects"].as_u64() > Some(0), "{figures:#}");
     assert_eq!(
         (&check["sold_twice"], &check["acknowledged_but_missing"]),
         (&json!(0), &json!(0)),
         "{check}"
     );
-    wait_for("the node is started again", async || {
-        (grid.node_pid(victim) != before).then_some(())
-    })
-    .await;
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
     grid.stop().await;

@@ -17,8 +17,8 @@ use serde_json::{Value, json};
 use crate::support::buyers::Crowd;
 use crate::support::{Grid, grid_command, person, ready_line, sample, sigkill, text, wait_for};
 
-/// The number of bids by the bidder whose requests must all succeed.
-const BIDS: u32 = 60;
+/// The number of bids that must succeed right after a kill.
+const BIDS_AFTER_KILL: u32 = 30;
 
 /// Sells two seats through a gateway.
 async fn sell(grid: &Grid, gateway: &str, event_id: &str) {
@@ -107,21 +107,30 @@ async fn a_standalone_gateway_sells_while_nodes_and_leaders_fail() {
         &BTreeMap::from([(1, one.to_owned()), (2, two.to_owned())]),
         text(&event["event_id"]),
     );
-    let restarting = grid.spawn(&["restart", "--node", "1"]);
-    for number in 0..BIDS {
-        if number == BIDS / 2 {
-            sigkill(grid.node_pid(2));
+    crowd.await_holds(&[1, 2], 5).await;
+    let mut bids = 0_u32;
+    let mut raise = async |count: u32| {
+        for _ in 0..count {
+            bids += 1;
+            let bidder = u128::from(bids % 2) + 3;
+            let (status, response) = bid(&grid, one, &auction_id, bidder, 10_000 * bids).await;
+            assert_eq!(status, 201, "bid {bids}: {response}");
         }
-        let bidder = u128::from(number % 2) + 3;
-        let (status, response) = bid(&grid, one, &auction_id, bidder, 10 * (number + 1)).await;
-        assert_eq!(status, 201, "bid {number}: {response}");
-    }
+    };
+    let mut restarting = grid.spawn(&["restart", "--node", "1"]);
+    wait_for("the restart ends", async || {
+        raise(5).await;
+        restarting.try_wait().expect("our child")
+    })
+    .await;
     let restarted = restarting.wait_with_output().expect("our child");
     assert!(restarted.status.success(), "{restarted:?}");
+    sigkill(grid.node_pid(2));
+    raise(BIDS_AFTER_KILL).await;
     crowd.await_holds(&[1, 2], 20).await;
     crowd.close().await;
     let shown = grid.run(&["auction", "show", &auction_id]).done();
-    assert_eq!(shown["bids"], BIDS, "each once: {shown}");
+    assert_eq!(shown["bids"], bids, "each once: {shown}");
     grid.stop().await;
 }
 

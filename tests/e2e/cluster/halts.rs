@@ -1,5 +1,6 @@
 //! A planted panic halts one partition. After the operator's skip, replicas, restores and the audit trail agree.
 
+use std::cell::Cell;
 use std::path::Path;
 
 use grid_core::SlotLayout;
@@ -90,12 +91,13 @@ async fn skip_a_command(grid: &Grid, bidder: Uuid) -> String {
         ],
     );
     assert_eq!(bid(&mut healthy[0], &auction, 5).await["type"], "reply");
-    let (is_skipped, mut bids) = (std::cell::Cell::new(false), 0);
+    let (is_skipped, bids) = (Cell::new(false), Cell::new(0_u32));
     let bidding = async {
         while !is_skipped.get() {
-            bids += 1;
-            let reply = bid(&mut healthy[bids as usize % 2], &other, 10_000 * bids).await;
+            let number = bids.get() + 1;
+            let reply = bid(&mut healthy[number as usize % 2], &other, 10_000 * number).await;
             assert_eq!(reply["type"], "reply", "{reply}");
+            bids.set(number);
         }
     };
     let operating = async {
@@ -120,6 +122,12 @@ async fn skip_a_command(grid: &Grid, bidder: Uuid) -> String {
             200,
             "load balancers keep the node"
         );
+        // The next bid may have been sent before the halt.
+        let wanted = bids.get() + 2;
+        wait_for("the other partition takes bids", async || {
+            (bids.get() >= wanted).then_some(())
+        })
+        .await;
         run(grid, &skip).done();
         wait_for("the alert ends", async || {
             Scrape::of(grid.gateway(0))

@@ -5,7 +5,9 @@ use std::process::Child;
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, is_running, person, ready_line, sigkill, text, wait_for};
+use crate::support::{
+    Grid, await_verified, is_running, person, ready_line, sigkill, text, wait_for,
+};
 
 /// The process of a joining node. Dropping it kills it.
 pub(crate) struct JoinProcess {
@@ -154,10 +156,7 @@ async fn a_killed_node_with_an_emptied_directory_is_rebuilt() {
     .await;
     assert_eq!(after["grid_id"], before["grid_id"]);
     buy(&grid, &event_id, 2).await;
-    wait_for("the replicas agree", async || {
-        (grid.run(&["verify"]).json["ok"] == true).then_some(())
-    })
-    .await;
+    await_verified(|| grid.run(&["verify"])).await;
 }
 
 /// Otherwise the node would retain its log for a database that never appears.

@@ -149,6 +149,7 @@ fn replicas(list: &Value) -> BTreeMap<String, BTreeSet<u64>> {
 /// Runs a command that moves replicas, and kills the source or the target node as soon as a move begins.
 async fn kill_amid_moves(
     grid: &Grid,
+    crowd: &Crowd,
     subcommand: &str,
     node: u64,
     kills_source: bool,
@@ -172,6 +173,7 @@ async fn kill_amid_moves(
     tokio::time::sleep(after).await;
     let before = grid.node_pid(victim);
     sigkill(before);
+    crowd.await_holds(&NODES, 1).await;
     wait_for("the node is started again", async || {
         (grid.node_pid(victim) != before).then_some(())
     })
@@ -229,11 +231,11 @@ async fn sources_and_targets_killed_amid_moves_leave_one_owner() {
     for round in 0..rounds {
         let node = NODES[round as usize % NODES.len()];
         let after = Duration::from_millis(round * 97 % 400);
-        kill_amid_moves(&grid, "drain", node, round % 2 == 0, after).await;
+        kill_amid_moves(&grid, &crowd, "drain", node, round % 2 == 0, after).await;
         let list = await_settled(&grid).await;
         let drained = &list["nodes"][node as usize - 1];
         assert_eq!(drained["replicas"], 0, "{list}");
-        kill_amid_moves(&grid, "activate", node, round % 2 == 1, after).await;
+        kill_amid_moves(&grid, &crowd, "activate", node, round % 2 == 1, after).await;
         await_settled(&grid).await;
         await_target_placement(&grid).await;
         crowd.await_holds(&NODES, 10).await;

@@ -1,16 +1,14 @@
 //! Planned stops: the grid keeps serving during a rolling restart.
 
-use std::io::Read;
 use std::path::Path;
 use std::process::Command;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::support::{
-    Client, Grid, is_running, person, short_or_full, sigkill, sold, text, wait_for,
-};
+use crate::support::sale::RunningSale;
+use crate::support::{Client, Grid, is_running, person, short_or_full, sigkill, text, wait_for};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rolling_restart_fails_no_request_and_a_stopping_node_transfers_leadership() {
@@ -18,7 +16,7 @@ async fn a_rolling_restart_fails_no_request_and_a_stopping_node_transfers_leader
     let grid = Grid::up(folder.path());
     let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
-    restart_all(&grid, &event_id).await;
+    restart_all(&grid).await;
     stop_one(&grid, folder.path(), &event_id).await;
     grid.stop().await;
 }
@@ -46,23 +44,9 @@ async fn nodes_are_started_again_after_an_upgrade_has_replaced_the_program() {
 }
 
 /// A rolling restart under load.
-async fn restart_all(grid: &Grid, event_id: &str) {
-    let path = format!("/v1/events/{event_id}");
+async fn restart_all(grid: &Grid) {
     let before: Vec<i32> = (1..=3).map(|node| grid.node_pid(node)).collect();
-    let mut load = grid.spawn(&[
-        "load",
-        "onsale",
-        "--connections",
-        "40",
-        "--rate",
-        short_or_full("75", "150"),
-        "--duration",
-        short_or_full("10s", "20s"),
-    ]);
-    wait_for("the sale is under way", async || {
-        (sold(&grid.get(&path, person(1)).await) > 20).then_some(())
-    })
-    .await;
+    let sale = RunningSale::start(grid, 40, short_or_full(75, 150)).await;
     let restarted = grid.run(&["restart", "--rolling"]).done();
     let nodes = restarted["restarted"].as_array().expect("a list");
     assert_eq!(nodes.len(), 3, "{restarted}");
@@ -70,15 +54,10 @@ async fn restart_all(grid: &Grid, event_id: &str) {
         assert_ne!(grid.node_pid(node), before, "{restarted}");
         assert!(!is_running(before));
     }
-    let mut output = String::new();
-    let pipe = load.stdout.as_mut().expect("piped");
-    pipe.read_to_string(&mut output).expect("readable");
-    let status = load.wait().expect("our child");
-    let report: Value = serde_json::from_str(&output).unwrap_or_else(|_| panic!("JSON: {output}"));
-    assert!(status.success(), "{report:#}");
-    let figures = &report["runs"][0]["figures"];
-    // The first node stops only once the grid is healthy, which on a busy machine is late in the on-sale. So `loads.rs` checks the
-    // clients' goodbyes, with a load that lasts as long as the restarts.
+    sale.await_purchases(grid.gateway(0)).await;
+    let report = sale.finish();
+    let figures = &report["figures"];
+    assert!(figures["goodbyes"].as_u64() > Some(0), "{figures:#}");
     assert_eq!(figures["failed"], 0, "{figures:#}");
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");

@@ -343,6 +343,15 @@ impl Crowd {
         Self { stop, tasks, bids }
     }
 
+    /// Waits for a bid that was sent after this call. The next one may be in flight already.
+    async fn await_new_bid(&self) {
+        let wanted = self.bids.load(Ordering::Relaxed) + 2;
+        wait_for("a new bid", async || {
+            (self.bids.load(Ordering::Relaxed) >= wanted).then_some(())
+        })
+        .await;
+    }
+
     /// Stops after the requests in flight, and returns the number of bids.
     async fn finish(self) -> u64 {
         self.stop.store(true, Ordering::Relaxed);
@@ -447,16 +456,19 @@ async fn storm(
     grid: &Grid,
     gateways: &[String],
     topics: &Topics,
+    crowd: &Crowd,
     duration: Duration,
 ) -> (Vec<Watcher>, u64) {
     let until = Instant::now() + duration;
+    let is_over = Arc::new(AtomicBool::new(false));
     let watching: Vec<_> = (0..STORM_WATCHERS)
         .map(|number| {
             let (gateways, topics) = (gateways.to_owned(), topics.clone());
+            let is_over = Arc::clone(&is_over);
             tokio::spawn(async move {
                 let mut random = SeededRandom(number);
                 let mut watcher = Watcher::new(person(10 + u128::from(number)), &topics);
-                while Instant::now() < until {
+                while !is_over.load(Ordering::Relaxed) {
                     let from = random.below(NODES) as usize;
                     let leaves = Instant::now() + Duration::from_millis(random.below(STAY_MS_MAX));
                     let is_done = |_: &Watcher, _: Option<UpdateKind>| Instant::now() > leaves;
@@ -468,7 +480,7 @@ async fn storm(
         })
         .collect();
     let (mut random, mut faults) = (SeededRandom(7), 0);
-    while Instant::now() < until {
+    while faults == 0 || Instant::now() < until {
         let node = random.below(NODES) + 1;
         let pid = grid.node_pid(node);
         let signal = |signal: Signal| {
@@ -485,11 +497,13 @@ async fn storm(
             }
         }
         faults += 1;
+        crowd.await_new_bid().await;
         wait_for("the node serves", async || {
             is_ready(&gateways[node as usize - 1]).await.then_some(())
         })
         .await;
     }
+    is_over.store(true, Ordering::Relaxed);
     let mut watchers = Vec::new();
     for task in watching {
         watchers.push(task.await.expect("no watcher went back in time"));
@@ -513,7 +527,8 @@ async fn watchers_of_killed_nodes_resume_elsewhere_without_gaps_or_repeats() {
         let resumed = rounds(&grid, &gateways, &topics, update, count).await;
         println!("MEASURED {count} nodes killed after {update:?}: {resumed:?}");
     }
-    let (watchers, faults) = storm(&grid, &gateways, &topics, count * STORM_PER_ROUND).await;
+    let (watchers, faults) =
+        storm(&grid, &gateways, &topics, &crowd, count * STORM_PER_ROUND).await;
 
     // In the end, every watcher has received every event.
     let bids = crowd.finish().await;

@@ -26,6 +26,11 @@ pub(crate) fn measure_small(grid: &Grid, arguments: &[&str]) -> Value {
     report
 }
 
+/// Requests must have succeeded in this phase of a report. A scenario's load runs until its last fault is over.
+pub(crate) fn assert_had_load(phase: &Value) {
+    assert!(phase["succeeded"].as_u64() > Some(0), "{phase:#}");
+}
+
 /// Waits until the grid is healthy, and runs a scenario that disturbs nodes. No request may fail, and no write may be lost.
 async fn measure(grid: &Grid, arguments: &[&str]) -> Value {
     wait_for("the grid is healthy", async || {
@@ -59,6 +64,14 @@ async fn leaders_are_killed(grid: &Grid) {
     let kills = scenario["kills"].as_array().expect("kills");
     assert_eq!(kills.len(), 2, "{scenario:#}");
     assert_ne!(kills[0]["pid"], kills[1]["pid"]);
+    assert!(
+        report["figures"]["disconnects"].as_u64() > Some(0),
+        "{report:#}"
+    );
+    for kill in kills {
+        // It is zero if no request completed between the kill and the recovery.
+        assert!(kill["p99_ms"].as_f64() > Some(0.0), "{kill:#}");
+    }
     let longest = kills.iter().filter_map(|kill| kill["gap_ms"].as_f64());
     let longest = longest.fold(0.0, f64::max);
     assert_eq!(
@@ -79,6 +92,7 @@ async fn every_node_is_restarted(grid: &Grid) {
         5,
         "before, three nodes, afterwards: {scenario:#}"
     );
+    phases[1..4].iter().for_each(assert_had_load);
     let restarted = scenario["restarted"].as_array().expect("nodes");
     for (node, restarted) in (1..).zip(restarted) {
         assert_eq!(restarted["pid"], grid.node_pid(node), "{scenario:#}");
@@ -106,6 +120,9 @@ async fn one_joins_and_one_is_removed(grid: &Grid) -> DetachedNode {
         (&scenario["joined"], &scenario["removed"]),
         (&4.into(), &1.into())
     );
+    let (joining, leaving) = (&scenario["phases"][1], &scenario["phases"][3]);
+    assert_had_load(joining);
+    assert_had_load(leaving);
     // The removed node sent `goodbye` to its clients while the other nodes still served their requests. Later attempts to connect
     // to it failed, which does not count as a disconnect.
     let left = report["figures"]["goodbyes"].as_u64();

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use crate::operations::loads::assert_had_load;
 use crate::support::{Grid, short_or_full};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -29,6 +30,8 @@ async fn every_payment_gets_seats_or_a_refund_despite_a_killed_leader_and_a_prov
     let outcome = tokio::task::block_in_place(|| grid.run(&arguments));
     let report = outcome.done();
     assert_eq!(report["ok"], true, "{report:#}");
+    assert!(report["killed"][0]["pid"].is_i64(), "{report:#}");
+    assert_had_load(&report["cancelled"]["phases"][1]);
     let settled = &report["settled"];
     assert_eq!(settled["sql"], grid.has_database(), "{settled}");
     for stage in ["paid", "declined"] {

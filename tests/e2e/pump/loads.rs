@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::operations::loads::measure_small;
+use crate::operations::loads::{assert_had_load, measure_small};
 use crate::support::{Grid, short_or_full};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -35,6 +35,11 @@ fn run_kills(grid: &Grid) {
     let report = measure_small(grid, &["pump-faults", &format!("--kills={kills}"), seed]);
     assert_checked(&report);
     let scenario = &report["story"];
+    assert_had_load(&scenario["phase"]);
+    assert!(
+        report["figures"]["disconnects"].as_u64() > Some(0),
+        "{report:#}"
+    );
     assert_eq!(
         scenario["kills"].as_array().map(Vec::len),
         Some(kills),
@@ -59,6 +64,7 @@ fn run_outage(grid: &Grid) {
     let round = &report["rounds"][0];
     assert_checked(round);
     let scenario = &round["story"];
+    assert_had_load(&scenario["window"]);
     assert_eq!(scenario["refused"], 0, "{scenario:#}");
     assert!(scenario["changes"].as_u64() > Some(100), "{scenario:#}");
     assert_eq!(

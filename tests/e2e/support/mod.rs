@@ -10,6 +10,7 @@ pub(crate) mod link;
 pub(crate) mod namespaces;
 pub(crate) mod nodes;
 pub(crate) mod preload;
+pub(crate) mod sale;
 pub(crate) mod sql_proxy;
 
 use std::collections::BTreeMap;
@@ -105,7 +106,12 @@ pub(crate) fn has_media_server() -> bool {
 
 /// Runs `grid --json …` to its end.
 pub(crate) fn grid(arguments: &[&str]) -> Outcome {
+    grid_with_env(arguments, &[])
+}
+
+fn grid_with_env(arguments: &[&str], environment: &[(&str, String)]) -> Outcome {
     let output = grid_command()
+        .envs(environment.iter().cloned())
         .arg("--json")
         .args(arguments)
         .output()
@@ -141,6 +147,20 @@ pub(crate) async fn wait_for<T>(condition: &str, mut poll: impl AsyncFnMut() -> 
         let pause = pause.clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
         tokio::time::sleep(pause).await;
     }
+}
+
+/// Repeats `grid verify` only while it cannot reach a verdict. The first verdict must be good.
+pub(crate) async fn await_verified(verify: impl Fn() -> Outcome) {
+    let verdict = wait_for("a verdict", async || {
+        let outcome = verify();
+        if outcome.json["differences"].is_array() {
+            return Some(outcome.json);
+        }
+        eprintln!("no verdict yet: {outcome:?}");
+        None
+    })
+    .await;
+    assert_eq!(verdict["ok"], true, "{verdict}");
 }
 
 /// A zombie process does not count as running.
@@ -186,6 +206,8 @@ pub(crate) struct Grid {
     http: reqwest::Client,
     /// The bearer tokens that requests of these users carry, in mode `token`.
     pub(crate) tokens: BTreeMap<Uuid, String>,
+    /// Environment variables for the commands of [`Self::run`].
+    pub(crate) command_env: Vec<(&'static str, String)>,
 }
 
 /// The demo uploads pictures only for tests that set their number, to save processor time.
@@ -271,6 +293,7 @@ impl Grid {
             data_dir: data_dir.to_owned(),
             http,
             tokens: BTreeMap::new(),
+            command_env: Vec::new(),
         }
     }
 
@@ -306,7 +329,7 @@ impl Grid {
         let path = self.data_dir.to_str().expect("a plain path");
         let mut all = vec!["--data-dir", path];
         all.extend(arguments);
-        grid(&all)
+        grid_with_env(&all, &self.command_env)
     }
 
     /// Imports an event and returns the command's output. The event has 2,000 seats, or the arena's 20,000 in the full

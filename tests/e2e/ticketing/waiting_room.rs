@@ -5,6 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use crate::support::nodes::NODES;
 use crate::support::{Grid, wait_for};
 
 /// The script that checks an order without any code of this project.
@@ -13,13 +14,44 @@ const SCRIPT: &str = concat!(
     "/../apps/web/api/verify_order.py"
 );
 
-/// Sells a small event out to a crowd; returns the report.
-fn rush(grid: &Grid, arguments: &[&str]) -> Value {
-    grid.import_venue();
-    let mut all = vec!["load", "rush", "--arrivals=60", "--over=4s", "--rate=60000"];
-    all.extend(arguments);
-    // The command blocks, and the grid's supervisor needs this thread.
-    let report = tokio::task::block_in_place(|| grid.run(&all)).done();
+fn other_event(grid: &Grid, known: &Value) -> Option<String> {
+    let list = grid.run(&["event", "list"]).json;
+    let mut events = list["events"].as_array()?.iter();
+    let other = events.find(|event| event["event_id"] != known["event_id"])?;
+    other["event_id"].as_str().map(str::to_owned)
+}
+
+/// Sells seats to a crowd, and returns the report. The room admits hardly anyone until the leader has been killed.
+async fn rush_with_a_kill(grid: &Grid) -> Value {
+    let original = grid.import_venue();
+    let pids = || NODES.map(|node| grid.node_pid(node));
+    let before = pids();
+    let load = grid.spawn(&[
+        "load",
+        "rush",
+        "--arrivals=60",
+        "--over=4s",
+        "--rate=20",
+        "--kill-node-after=2s",
+    ]);
+    wait_for("the killed node is started again", async || {
+        (pids() != before).then_some(())
+    })
+    .await;
+    let copy = wait_for("the load's copy of the event is listed", async || {
+        other_event(grid, &original)
+    })
+    .await;
+    let room = grid.run(&["waitingroom", "show", &copy]).done();
+    grid.run(&["waitingroom", "rate", &copy, "60000"]).done();
+    let output = load.wait_with_output().expect("our child");
+    assert!(output.status.success(), "{output:?}");
+    let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let waiting = room["waiting"].as_u64();
+    assert!(
+        waiting > Some(0) && report["sold"].as_u64() >= waiting,
+        "users who waited through the kill buy afterwards: {room} {report:#}"
+    );
     for wrong in report["check"].as_object().expect("counts") {
         assert_eq!(wrong.1, 0, "{report:#}");
     }
@@ -60,7 +92,7 @@ async fn verify_order(grid: &Grid, event: &str) {
 async fn waiting_room_positions_survive_a_killed_leader() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--no-database"]);
-    let report = rush(&grid, &["--kill-node-after=2s"]);
+    let report = rush_with_a_kill(&grid).await;
     assert!(report["killed"]["pid"].is_i64(), "{report:#}");
     assert!(report["early"].as_u64() > Some(0), "{report:#}");
     let event = report["event_id"].as_str().expect("an event");

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::fleet::{Fleet, PARTITIONS, node};
 use crate::support::buyers::Crowd;
-use crate::support::{text, wait_for};
+use crate::support::{await_verified, text, wait_for};
 
 /// Changes the count, and checks Raft's own membership rather than the cluster map.
 async fn set_replicas(fleet: &Fleet, crowd: &Crowd, replicas: usize) {
@@ -120,8 +120,5 @@ async fn the_replica_count_goes_from_one_to_five_and_back_to_three_under_writes(
             .then_some(())
     })
     .await;
-    wait_for("the replicas agree", async || {
-        (fleet.run(&["verify", "--no-database"]).json["ok"] == true).then_some(())
-    })
-    .await;
+    await_verified(|| fleet.run(&["verify", "--no-database"])).await;
 }
