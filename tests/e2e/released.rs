@@ -12,7 +12,7 @@
 //! * `calls.json`, optional: commands about the stored data, each with `user`, `path`, `body` and fields of its `response`.
 //!
 //! To add a release: `tar -cS data tables *.json | zstd -19 --long=27 > BUILD.tar.zst`. Then add its new commands to
-//! [`commands`].
+//! [`commands`], and move [`TEST_START`] past the time of its data.
 
 mod clients;
 mod commands;
@@ -30,12 +30,15 @@ use tempfile::TempDir;
 use test_support::modules::{COUNTER, COUNTER_2};
 
 use self::clients::{clients_keep_working, secrets_still_work, stored_calls_get_their_responses};
+use crate::cluster::clocks::FaultyClocks;
 use crate::free_ports::free_ports;
 use crate::support::{Grid, closed_port, text, wait_for};
 use crate::units::try_deploy;
 
 /// The user who made the stored responses, unless their path names another.
 const MANAGER: &str = "8723c113-5ec9-5a7c-995e-f70a06f50c8e";
+/// The time at which each grid's clock starts, 2027-01-02T08:00Z. With the real clock, ever more data would expire unchecked.
+const TEST_START: Timestamp = Timestamp::constant(1_798_876_800, 0);
 /// Data that expires within this time is not compared, since it could expire during the test.
 const TEST_TIME_MAX: SignedDuration = SignedDuration::from_hours(1);
 
@@ -88,7 +91,7 @@ impl Release {
         // A pack's ID shares these characters with the ID of its event, auction, sale or desk.
         let archived = archived.map(|row| row["entity"][9..28].to_owned());
         let expires: BTreeMap<String, Timestamp> = release.document("expires.json");
-        let test_end = Timestamp::now() + TEST_TIME_MAX;
+        let test_end = TEST_START + TEST_TIME_MAX;
         let expired = expires.into_iter().filter(|(_, at)| *at < test_end);
         release.skipped = expired.map(|(word, _)| word).chain(archived).collect();
         release
@@ -410,11 +413,21 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
     // Open payments and emails of the release find no server, and stay open.
     let (_socket, nowhere) = closed_port();
     let (provider, mail) = (format!("http://{nowhere}"), format!("smtp://{nowhere}"));
-    let settings = [
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let Some(clocks) = FaultyClocks::build(folder.path()) else {
+        return;
+    };
+    let clock_env = clocks.environment();
+    let mut settings: Vec<(&str, &str)> = vec![
         ("SPACEGRID_NODE__CLOCK_GAP_MAX_S", "9999999999"),
-        ("SPACEGRID_PAYMENTS__PROVIDER_URL", &provider),
-        ("SPACEGRID_MAIL__SERVER_URL", &mail),
+        ("SPACEGRID_PAYMENTS__PROVIDER_URL", provider.as_str()),
+        ("SPACEGRID_MAIL__SERVER_URL", mail.as_str()),
     ];
+    settings.extend(
+        clock_env
+            .iter()
+            .map(|(name, value)| (*name, value.as_str())),
+    );
     for path in releases() {
         println!("the data of {}", path.display());
         let mut release = Release::unpack(&path);
@@ -422,7 +435,9 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
         move_to_free_ports(&data_dir);
         let mut arguments = vec!["--no-database"];
         arguments.extend(path.ends_with(OLDEST).then_some("--demo"));
-        let grid = Grid::up_without_defaults(&data_dir, &arguments, &settings);
+        clocks.set(1, TEST_START.as_second() - Timestamp::now().as_second());
+        let mut grid = Grid::up_without_defaults(&data_dir, &arguments, &settings);
+        grid.command_env = clock_env.to_vec();
         check_all_data(&grid, &release).await;
         let changed = clients_keep_working(&grid, &release).await;
         release.skipped.extend(changed);

@@ -377,14 +377,17 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     click(&mut host, "#move button").await;
     host.until(&has_text("said", "No emails were sent")).await;
     // After a rescheduling, buyers get a full refund regardless of the return rules.
-    host.eval("document.getElementById('new-start').value = '2031-05-06T19:30'")
-        .await;
+    let year = (jiff::Zoned::now().year() + 4).to_string();
+    host.eval(&format!(
+        "document.getElementById('new-start').value = '{year}-05-06T19:30'"
+    ))
+    .await;
     host.eval("document.getElementById('new-venue').value = 'City Hall'")
         .await;
     click(&mut host, "#move button").await;
     click(&mut host, "#question-yes").await;
     host.until(&has_text("about", "City Hall")).await;
-    host.until(&has_text("about", "2031")).await;
+    host.until(&has_text("about", &year)).await;
     ann.eval("location.reload()").await;
     ann.until(&has_text("events", "Original date")).await;
     ann.until(&has_text("events", "Return")).await;
@@ -392,7 +395,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     let moved = mail(&provider, "new date or venue").await;
     let words = text(&moved["text"]);
     assert!(
-        words.contains("City Hall") && words.contains("2031"),
+        words.contains("City Hall") && words.contains(&year),
         "{words}"
     );
 

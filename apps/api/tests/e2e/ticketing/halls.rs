@@ -388,19 +388,32 @@ async fn a_buyer_pays_only_the_price_that_they_were_shown() {
 #[tokio::test]
 async fn an_added_or_moved_date_keeps_the_local_time_of_its_end() {
     let grid = Grid::start().await;
-    // In 2036 Berlin's summer time lasts from 30 March to 26 October.
+    // Berlin's summer time lasts from the last Sunday of March to the last Sunday of October.
+    let year = jiff::Zoned::now().year() + 2;
+    let from_last_sunday = |month: i8, days: i64, time: &str| {
+        let sunday = jiff::civil::date(year, month, 1)
+            .nth_weekday_of_month(-1, jiff::civil::Weekday::Sunday)
+            .expect("a date");
+        format!("{}T{time}", sunday + jiff::Span::new().days(days))
+    };
     let fields = json!({
-        "time_zone": "Europe/Berlin", "starts_at": "2036-10-18T22:00:00+02:00",
-        "about": {"ends_at": "2036-10-19T05:00:00+02:00"},
+        "time_zone": "Europe/Berlin", "starts_at": from_last_sunday(10, -8, "22:00:00+02:00"),
+        "about": {"ends_at": from_last_sunday(10, -7, "05:00:00+02:00")},
     });
     let event = TestEvent::with(&grid, fields).await;
-    let date = json!({"starts_at": "2036-10-25T22:00:00+02:00"});
+    let date = json!({"starts_at": from_last_sunday(10, -1, "22:00:00+02:00")});
     let added = event.call_ok("add_date", date).await;
-    assert_eq!(added["about"]["ends_at"], "2036-10-26T04:00:00.000Z");
-    let date = json!({"starts_at": "2036-03-29T22:00:00+01:00"});
+    assert_eq!(
+        added["about"]["ends_at"],
+        from_last_sunday(10, 0, "04:00:00.000Z")
+    );
+    let date = json!({"starts_at": from_last_sunday(3, -1, "22:00:00+01:00")});
     event.call_ok("move_event", date).await;
     let moved = event.call_ok("show", json!({})).await;
-    assert_eq!(moved["about"]["ends_at"], "2036-03-30T03:00:00.000Z");
+    assert_eq!(
+        moved["about"]["ends_at"],
+        from_last_sunday(3, 0, "03:00:00.000Z")
+    );
     grid.stop().await;
 }
 
