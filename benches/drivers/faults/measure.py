@@ -48,17 +48,17 @@ async def observe(trial: Trial, probes: dict[int, Probe], is_outage: bool) -> Se
     onset, limits = monotonic(), trial.limits
     say(f"  {clock(onset)} the fault has {'ended' if is_outage else 'begun'}")
     await asyncio.sleep(limits.settle_s)
-    for _ in range(limits.windows_max):
+    for number in range(1, limits.windows_max + 1):
         start = monotonic()
         say(f"  {clock(start)} measuring for {limits.window_s:g} s")
         await pass_window(limits.window_s)
         window = Window(start if is_outage or limits.windows_max > 1 else onset, start, monotonic())
         await await_answers(trial.load, window, limits)
         service = judge(trial.load, probes, trial.paused, window, limits)
-        if not service.problems:
+        if not service.problems or service.is_unsafe or number == limits.windows_max:
             break
-        if limits.windows_max > 1:
-            say(f"  this window does not pass: {service.problems[0]}")
+        for problem in service.problems:
+            say(f"  window {number} of at most {limits.windows_max} does not pass: {problem}")
     return service
 
 
@@ -127,7 +127,7 @@ def main() -> None:
     parser.add_argument(
         "--write-docs",
         metavar="SETUP",
-        help="write the table into docs/reference/scenarios.md; SETUP names the build profile and the processor",
+        help="write docs/reference/faults.md; SETUP names the build profile and the processor",
     )
     options = parser.parse_args()
     if options.write_docs and (options.smoke or options.rows):

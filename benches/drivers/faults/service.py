@@ -25,12 +25,12 @@ class Limits:
     window_s: float
     latency_s: float
     lag_s: float
-    # With more than one, the fault lasts until a window passes.
+    # With more than one, the fault lasts until a window passes or has a safety violation.
     windows_max: int
 
 
 FULL = Limits(writes_per_s=80, settle_s=10, window_s=15, latency_s=1, lag_s=5, windows_max=1)
-# A busy machine can spoil any one window, whereas a frozen watcher spoils all of them.
+# A busy machine can slow the requests of any one window.
 SMOKE = Limits(writes_per_s=16, settle_s=6, window_s=5, latency_s=5, lag_s=5, windows_max=15)
 
 
@@ -75,6 +75,8 @@ class Service:
     client_failures: int = 0
     client_latency_s: float = 0
     problems: list[str] = field(default_factory=list)
+    # Whether a problem is a safety violation, which no later window makes up for.
+    is_unsafe: bool = False
 
     def judge_writers(self, load: Load, probes: dict[int, Probe], window: Window, limits: Limits) -> None:
         planned, shares = load.writes_per_s * (window.end - window.start) / len(probes), []
@@ -104,6 +106,7 @@ class Service:
             lag_s = view.untold_lag_s(load.writes, window.start, window.end)
             self.lag_s = max(self.lag_s, lag_s)
             if lag_s > limits.lag_s:
+                self.is_unsafe = True
                 self.problems.append(f"{view.name} was {lag_s:.1f} s behind without being told")
             elif view.source not in unready and not view.was_served(window.start, window.end):
                 self.problems.append(f"{view.name} got no update")
