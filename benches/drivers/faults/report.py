@@ -1,6 +1,5 @@
 """The table of results, for the terminal and for the manual."""
 
-import re
 from dataclasses import dataclass, field
 from math import floor
 
@@ -11,7 +10,7 @@ from .load import Audit
 from .rows import VICTIM, Trial
 from .service import FULL, Limits, Service
 
-PAGE = CHECKOUT / "docs/reference/scenarios.md"
+PAGE = CHECKOUT / "docs/reference/faults.md"
 
 
 @dataclass
@@ -49,7 +48,9 @@ def text_of(results: list[Result], limits: Limits) -> str:
 
 
 def write_page(results: list[Result], partitions: int, setup: str) -> None:
-    section = f"""## Faults
+    page = f"""# Measured faults
+
+<!-- Generated: edit benches/drivers/faults/report.py, and run `benches/measure-faults --write-docs SETUP`. -->
 
 `benches/measure-faults` runs a sale, an auction and a space at {FULL.writes_per_s} writes/s, with writers and \
 watchers at three nodes and a standalone gateway.
@@ -59,9 +60,5 @@ Node {VICTIM} has the fault. The share of timely requests is that of the worst r
 no PostgreSQL, one run.
 
 {text_of(results, FULL)}
-
 """
-    page, count = re.subn(r"(?ms)^## Faults\n.*?(?=^## )", lambda _: section, PAGE.read_text())
-    if count != 1:
-        raise SystemExit(f"{PAGE} needs exactly one section `## Faults`")
     PAGE.write_text(page)

@@ -18,7 +18,7 @@ from needs import allow_connections
 from results import say
 
 from . import correctness, scenarios, sections, tuning
-from .page import PAGE, write_section
+from .page import PAGE, write_page, write_section
 from .side import Side
 from .spacegrid import Spacegrid, running_spacegrid
 from .stack import Stack, running_stack
@@ -73,7 +73,10 @@ def arguments() -> argparse.Namespace:
     add("scenarios", nargs="*", metavar="SCENARIO", help=f"{', '.join(SCENARIOS)} [all but tuning]")
     add("--pairs", type=int, default=PAIRS_MIN, help="runs of each side; fewer than %(default)s are only printed")
     add("--redraw", action="store_true", help=f"use the results in {RESULTS} instead of measuring")
+    add("--text-only", action="store_true", help="only write the page from page.md.in, with its published results")
     options = parser.parse_args()
+    if options.text_only:
+        return options
     options.scenarios = options.scenarios or [name for name in SCENARIOS if name != "tuning"]
     if options.pairs < 1:
         parser.error("--pairs must be at least 1")
@@ -96,6 +99,9 @@ def provenance(name: str, pairs: int) -> str:
 
 def main() -> None:
     options = arguments()
+    if options.text_only:
+        write_page({})
+        return
     allow_connections(scenarios.STEADY.connections)
     RESULTS.mkdir(parents=True, exist_ok=True)
     for name in options.scenarios:
