@@ -2,8 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use figment::Figment;
 use figment::providers::{Env, Format, Serialized, Toml};
+use figment::value::{Dict, Map, Value};
+use figment::{Figment, Metadata, Profile, Provider};
+use serde::de::DeserializeOwned;
 
 use crate::aliases::{WithAliases, key_as_configured};
 use crate::settings::Settings;
@@ -39,6 +41,30 @@ pub enum ConfigError {
 /// # Errors
 /// See [`ConfigError`].
 pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
+    load_except(file, &[])
+}
+
+impl Settings {
+    /// Like [`load()`], for an application that has settings of its own in the same file and environment.
+    ///
+    /// `keys` lists the application's sections (`loyalty`), and its keys in other sections (`payments.timeout_s`). `T` is
+    /// deserialized from those that are set, nested as in the file, so it must supply its own defaults.
+    ///
+    /// # Errors
+    /// See [`ConfigError`].
+    pub fn load_with<T: DeserializeOwned>(
+        file: Option<&Path>,
+        keys: &[&str],
+    ) -> Result<(Self, T), ConfigError> {
+        let settings = load_except(file, keys)?;
+        let own = with_sources(Figment::new(), file, Keys::Only(keys))
+            .extract()
+            .map_err(|error| unreadable(file, error))?;
+        Ok((settings, own))
+    }
+}
+
+fn load_except(file: Option<&Path>, keys: &[&str]) -> Result<Settings, ConfigError> {
     if let Some(path) = file.filter(|path| !path.is_file()) {
         return Err(ConfigError::Missing(path.to_owned()));
     }
@@ -46,15 +72,9 @@ pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
         tracing: TracingSettings::from_environment(),
         ..Settings::default()
     }));
-    let mut settings: Settings = with_sources(defaults, file)
+    let mut settings: Settings = with_sources(defaults, file, Keys::Except(keys))
         .extract()
-        .map_err(|mut error| {
-            let key = written_key(file, &error.path.join("."));
-            if key != error.path.join(".") {
-                error.path = key.split('.').map(str::to_owned).collect();
-            }
-            ConfigError::Unreadable(Box::new(error))
-        })?;
+        .map_err(|error| unreadable(file, error))?;
     settings.validate().map_err(|mut error| {
         if let ConfigError::Invalid { setting, .. } = &mut error {
             *setting = written_key(file, setting);
@@ -67,17 +87,67 @@ pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
     Ok(settings)
 }
 
+fn unreadable(file: Option<&Path>, mut error: figment::Error) -> ConfigError {
+    let key = written_key(file, &error.path.join("."));
+    if key != error.path.join(".") {
+        error.path = key.split('.').map(str::to_owned).collect();
+    }
+    ConfigError::Unreadable(Box::new(error))
+}
+
 /// Whether `file` or the environment sets a key such as `cluster.replicas`, even to its default value.
 #[must_use]
 pub fn is_set(file: Option<&Path>, key: &str) -> bool {
-    with_sources(Figment::new(), file).contains(key)
+    with_sources(Figment::new(), file, Keys::Except(&[])).contains(key)
 }
 
-fn with_sources(mut figment: Figment, file: Option<&Path>) -> Figment {
+fn with_sources(mut figment: Figment, file: Option<&Path>, keys: Keys<'_>) -> Figment {
     if let Some(path) = file {
-        figment = figment.merge(WithAliases(Toml::file_exact(path)));
+        figment = figment.merge(Filtered(WithAliases(Toml::file_exact(path)), keys));
     }
-    figment.merge(WithAliases(environment()))
+    figment.merge(Filtered(WithAliases(environment()), keys))
+}
+
+/// A selection of dotted keys, each with everything below it.
+#[derive(Clone, Copy)]
+enum Keys<'a> {
+    Only(&'a [&'a str]),
+    Except(&'a [&'a str]),
+}
+
+impl Keys<'_> {
+    fn retain_in(self, section: &mut Dict, prefix: &str) {
+        let (Self::Only(listed) | Self::Except(listed)) = self;
+        let keeps_listed = matches!(self, Self::Only(_));
+        section.retain(|name, value| {
+            let key = format!("{prefix}{name}");
+            match value {
+                _ if listed.contains(&key.as_str()) => keeps_listed,
+                Value::Dict(_, inner) => {
+                    self.retain_in(inner, &format!("{key}."));
+                    !keeps_listed || !inner.is_empty()
+                }
+                _ => !keeps_listed,
+            }
+        });
+    }
+}
+
+/// Each source is filtered before the merge, so that an error still names its file or variable.
+struct Filtered<'a, P>(P, Keys<'a>);
+
+impl<P: Provider> Provider for Filtered<'_, P> {
+    fn metadata(&self) -> Metadata {
+        self.0.metadata()
+    }
+
+    fn data(&self) -> Result<Map<Profile, Dict>, figment::Error> {
+        let mut data = self.0.data()?;
+        for root in data.values_mut() {
+            self.1.retain_in(root, "");
+        }
+        Ok(data)
+    }
 }
 
 fn environment() -> Env {
@@ -104,6 +174,51 @@ mod tests {
         let mut file = tempfile::NamedTempFile::new().expect("temporary file");
         file.write_all(text.as_bytes()).expect("written");
         file
+    }
+
+    #[derive(Debug, Default, serde::Deserialize)]
+    #[serde(default, deny_unknown_fields)]
+    struct Invented {
+        loyalty: Points,
+        payments: Points,
+    }
+
+    #[derive(Debug, Default, serde::Deserialize)]
+    #[serde(default, deny_unknown_fields)]
+    struct Points {
+        points: u32,
+    }
+
+    fn load_invented(text: &str) -> Result<(Settings, Invented), ConfigError> {
+        Settings::load_with(
+            Some(temp_file(text).path()),
+            &["loyalty", "payments.points"],
+        )
+    }
+
+    #[test]
+    fn an_application_owns_a_section_and_a_key_in_a_shared_section() {
+        let text = "[loyalty]\npoints = 3\n[payments]\npoints = 5\nprovider_url = 'http://127.0.0.1:7790'\n";
+        let (settings, own) = load_invented(text).expect("valid");
+        assert_eq!((own.loyalty.points, own.payments.points), (3, 5));
+        assert!(settings.payments.provider_url.is_some());
+        assert!(load(Some(temp_file(text).path())).is_err());
+
+        let (settings, own) = load_invented("[cluster]\npartitions = 4\n").expect("valid");
+        assert_eq!((settings.cluster.partitions, own.payments.points), (4, 0));
+    }
+
+    #[test]
+    fn an_error_in_or_beside_an_applications_setting_is_reported_by_name() {
+        for (text, expected) in [
+            ("[loyalty]\npionts = 3\n", "`pionts`"),
+            ("[payments]\npionts = 3\n", "`pionts`"),
+            ("[loyality]\npoints = 3\n", "`loyality`"),
+            ("[payments]\npoints = 'many'\n", "payments.points"),
+        ] {
+            let error = load_invented(text).expect_err(text).to_string();
+            assert!(error.contains(expected), "{text}: {error}");
+        }
     }
 
     #[test]
