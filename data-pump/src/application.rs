@@ -14,10 +14,12 @@ use serde_json::value::RawValue;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
+use crate::history::{HistoryError, StoredHistory};
 use crate::projections::changes::ChangeRow;
 use crate::projections::rows::{Refill, Rows};
 use crate::projections::values::LoggedChange;
 use crate::reports::catalogue::{PLATFORM_REPORTS, Report};
+use crate::verify::{SqlRecord, Verifier};
 
 /// A file's name without `.sql`, and its text.
 pub type SqlFile = (&'static str, &'static str);
@@ -82,6 +84,31 @@ pub trait SqlApplication: Debug + Send + Sync {
         _: PathBuf,
     ) -> BoxFuture<'a, sqlx::Result<Vec<Uuid>>> {
         Box::pin(async { Ok(Vec::new()) })
+    }
+
+    /// The kind of record that can still be in memory after its neighbours were archived. Its `part` is a UUID.
+    fn partly_archived_kind(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Visits a partition's records, except the archived ones. `parts_in_memory` are those of [`Self::partly_archived_kind`].
+    fn scan_records<'a>(
+        &self,
+        verifier: &'a mut Verifier,
+        partition: u32,
+        _parts_in_memory: Vec<Uuid>,
+        visit: &'a mut (dyn FnMut(SqlRecord) + Send),
+    ) -> BoxFuture<'a, sqlx::Result<()>> {
+        Box::pin(verifier.scan_records(partition, visit))
+    }
+
+    /// Opens the history of an entity that belongs to no deployed unit.
+    fn history<'a>(
+        &self,
+        _url: &'a str,
+        _entity: Uuid,
+    ) -> BoxFuture<'a, Result<Option<StoredHistory>, HistoryError>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Decodes the body of a cross-partition message for an operator.

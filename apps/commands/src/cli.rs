@@ -3,6 +3,7 @@
 use app_rules::archive::ended::Kind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use cli_platform::application::{AppCommand, Task};
+use cli_platform::commands::sql::replay::ReplayArgs;
 use cli_shared::context::Context;
 
 use crate::accounts::{email_templates, person, session};
@@ -10,7 +11,7 @@ use crate::archive::{DeskCommand, SaleCommand, archive};
 use crate::auctions::{auction, dispute};
 use crate::ticketing::{event, waiting_room};
 use crate::up::UpArgs;
-use crate::{database_queries, import, sample, video};
+use crate::{database_queries, import, proof, replay, sample, video};
 
 /// Run and operate Spacegrid, a replicated in-memory data grid with ticketing and auction applications.
 #[derive(Debug, Subcommand)]
@@ -51,6 +52,10 @@ pub(crate) enum Command {
     DatabaseQueries,
     #[command(skip)]
     Audit(AuditCommand),
+    #[command(skip)]
+    Proof(proof::AppProofArgs),
+    #[command(skip)]
+    Replay(Box<ReplayArgs>),
 }
 
 // A doc comment would replace the description of `grid audit`.
@@ -65,7 +70,7 @@ pub(crate) fn extend(grid: clap::Command) -> clap::Command {
     let grid =
         Command::augment_subcommands(grid).mut_subcommands(|command| match command.get_name() {
             "up" => UpArgs::augment_args(command),
-            "audit" => list_together(AuditCommand::augment_subcommands(command), "proof dispute"),
+            "audit" => extend_audit(command),
             _ => command,
         });
     [
@@ -76,6 +81,14 @@ pub(crate) fn extend(grid: clap::Command) -> clap::Command {
     ]
     .into_iter()
     .fold(grid, list_together)
+}
+
+fn extend_audit(audit: clap::Command) -> clap::Command {
+    let audit = audit.mut_subcommands(|command| match command.get_name() {
+        "proof" => proof::redefine(&command),
+        _ => command,
+    });
+    list_together(AuditCommand::augment_subcommands(audit), "proof dispute")
 }
 
 /// Makes help and man pages list these subcommands in a row, where the first one is.
@@ -97,9 +110,16 @@ fn list_together(parent: clap::Command, names: &str) -> clap::Command {
 /// `None` for a command of the platform.
 pub(crate) fn parse(matches: &ArgMatches) -> Option<Command> {
     match matches.subcommand()? {
-        ("audit", audit) => AuditCommand::from_arg_matches(audit)
-            .ok()
-            .map(Command::Audit),
+        ("audit", audit) => Some(match audit.subcommand()? {
+            ("proof", args) => Command::Proof(proof::AppProofArgs::from_arg_matches(args).ok()?),
+            _ => Command::Audit(AuditCommand::from_arg_matches(audit).ok()?),
+        }),
+        ("replay", args) => {
+            let args = Box::new(ReplayArgs::from_arg_matches(args).ok()?);
+            args.unit_entity()
+                .is_none()
+                .then_some(Command::Replay(args))
+        }
         _ => Command::from_arg_matches(matches).ok(),
     }
 }
@@ -112,14 +132,18 @@ impl AppCommand for Command {
     fn has_unbounded_queries(&self) -> bool {
         matches!(
             self,
-            Self::Audit(_) | Self::Person(_) | Self::DatabaseQueries
+            Self::Audit(_)
+                | Self::Proof(_)
+                | Self::Replay(_)
+                | Self::Person(_)
+                | Self::DatabaseQueries
         )
     }
 
     fn needs_apps(&self) -> bool {
         !matches!(
             self,
-            Self::Sample(_) | Self::Texts(_) | Self::DatabaseQueries
+            Self::Sample(_) | Self::Texts(_) | Self::Proof(_) | Self::DatabaseQueries
         )
     }
 
@@ -141,6 +165,8 @@ async fn dispatch(context: &Context, command: Command) -> anyhow::Result<()> {
         Command::Desk(DeskCommand::Archive(args)) => archive(context, Kind::Requests, args).await,
         Command::Person(command) => person::run(context, command).await,
         Command::Texts(args) => email_templates::run(context, &args),
+        Command::Proof(args) => proof::run(context, &args).await,
+        Command::Replay(args) => Box::pin(replay::run(context, &args)).await,
         Command::DatabaseQueries => database_queries::run(context).await,
         Command::Audit(AuditCommand::Dispute(args)) => dispute::run(context, &args).await,
     }
@@ -170,9 +196,30 @@ mod tests {
         for name in ["database-questions", app_checks::database_query::COMMAND] {
             assert!(matches!(parsed(name), Some(Command::DatabaseQueries)));
         }
-        for line in ["audit key", "up --demo", "status"] {
+        let id = uuid::Uuid::nil();
+        for line in [
+            format!("replay {id}"),
+            format!("audit proof --bid {id} --out file"),
+        ] {
+            assert!(parsed(&line).is_some(), "{line}");
+        }
+        for line in [
+            "audit key",
+            "up --demo",
+            "status",
+            "replay counter/counter/visits",
+        ] {
             assert!(parsed(line).is_none(), "{line}");
         }
+    }
+
+    #[test]
+    fn a_proof_takes_one_of_three_subjects() {
+        let help = definition(&Apps).try_get_matches_from(["grid", "audit", "proof", "--help"]);
+        let help = help.expect_err("help").to_string();
+        assert!(help.starts_with("Create a proof"), "{help}");
+        let subjects = "<--bid <UUID>|--ticket <UUID>|--change <POSITION>>";
+        assert!(help.contains(subjects), "{help}");
     }
 
     /// Reads the list as a script would.

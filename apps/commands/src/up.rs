@@ -8,7 +8,7 @@ use app_providers::sandbox::Sandbox;
 use clap::{ArgGroup, Args, FromArgMatches};
 use cli_platform::application::Task;
 use cli_platform::commands::up::database::DatabaseState;
-use cli_platform::commands::up::extension::{Controls, Extension, Startup, Summary};
+use cli_platform::commands::up::extension::{Controls, Extension, NEEDS_APPS, Startup, Summary};
 use cli_shared::context::Context;
 use cli_shared::data_dir::SandboxUrls;
 use cli_shared::quick_build;
@@ -22,6 +22,7 @@ use crate::video::local::Video;
 #[derive(Debug, Args)]
 #[group(skip)]
 #[command(group = ArgGroup::new("samples").multiple(true))]
+#[command(group = ArgGroup::new(NEEDS_APPS).multiple(true).args(["demo", "showcase", "video"]))]
 pub(crate) struct UpArgs {
     /// Create sample events, sales with lots and a few auctions, and print how to try them
     #[arg(long, group = "samples")]

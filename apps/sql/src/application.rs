@@ -6,9 +6,11 @@ use std::path::PathBuf;
 use app_projections::planner;
 use app_rules::domains::Notice;
 use app_rules::{Named, Unit, WithApps};
+use data_pump::history::{HistoryError, StoredHistory};
 use data_pump::projections::changes::ChangeRow;
 use data_pump::projections::rows::{Refill, Rows};
 use data_pump::projections::values::LoggedChange;
+use data_pump::verify::{SqlRecord, Verifier};
 use data_pump::{Schema, SqlApplication};
 use futures_util::future::BoxFuture;
 use grid_config::PumpSettings;
@@ -22,7 +24,7 @@ use uuid::Uuid;
 use crate::history::decode_change;
 use crate::refill::StateRows;
 use crate::schema::SCHEMA;
-use crate::{export, purchases, undo};
+use crate::{export, history, purchases, undo, verify};
 
 #[derive(Debug)]
 pub struct Apps;
@@ -85,6 +87,28 @@ impl SqlApplication for Apps {
         Box::pin(crate::ended::lost::find(
             connection, partition, packs, copies,
         ))
+    }
+
+    fn partly_archived_kind(&self) -> Option<&'static str> {
+        Some("request")
+    }
+
+    fn scan_records<'a>(
+        &self,
+        verifier: &'a mut Verifier,
+        partition: u32,
+        requests: Vec<Uuid>,
+        visit: &'a mut (dyn FnMut(SqlRecord) + Send),
+    ) -> BoxFuture<'a, sqlx::Result<()>> {
+        Box::pin(verify::scan_records(verifier, partition, requests, visit))
+    }
+
+    fn history<'a>(
+        &self,
+        url: &'a str,
+        entity: Uuid,
+    ) -> BoxFuture<'a, Result<Option<StoredHistory>, HistoryError>> {
+        Box::pin(history::open(url, entity))
     }
 
     fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>> {

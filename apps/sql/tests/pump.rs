@@ -80,7 +80,7 @@ fn pump(client: &GridClient<Unit>, database: &Database) -> Pump {
 fn pump_with(client: &GridClient<Unit>, database: &Database, settings: PumpSettings) -> Pump {
     Pump::start(PumpOptions {
         application: &Apps,
-        start_tasks: Some(app_sql::start_tasks),
+        start_tasks: Some(Box::new(app_sql::start_tasks)),
         client: client.for_space(),
         grid_id: Uuid::from_u128(GRID_ID),
         database_url: database.url.clone(),

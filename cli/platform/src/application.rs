@@ -2,31 +2,24 @@
 
 use std::fmt::Debug;
 use std::path::Path;
-use std::sync::Arc;
 
 use clap::ArgMatches;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
-use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
-use data_pump::audit::Subject;
-use data_pump::history::{HistoryError, StoredHistory};
-use data_pump::pump::{StartTasks, Uploader};
-use data_pump::verify::{DatabaseError, SqlRecord, Verifier};
 use futures_util::future::{LocalBoxFuture, err, ok};
+use gateway::WebFiles;
 use gateway::calls::CallTable;
-use gateway::{ApplicationFactory, Gateway, WebFiles};
-use grid::{GridClient, NodeStatus};
-use grid_config::Settings;
-use outbox::{JobRunner, Progress};
-use processing_unit::{NoApps, Platform, UnitKind};
+use grid_config::{ConfigError, Settings};
+use processing_unit::NoApps;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::commands::sql::replay::ReplayArgs;
+use crate::commands::server::extension::{ServerExtension, ServerKind};
 use crate::commands::up::extension::{Extension, Startup};
+use crate::comparison::records::compare_records;
 use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
-use crate::doctor::Finding;
+use crate::doctor::AppCheck;
 use crate::status::cluster::ClusterStatus;
 
 pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
@@ -68,6 +61,12 @@ impl Build {
         self.apps.sql().has_apps()
     }
 
+    /// Accepts the applications' settings even for a grid without them, whose nodes report that they have no effect.
+    pub(crate) fn load_settings(self, file: Option<&Path>) -> Result<(Settings, Value), Failure> {
+        let loaded = self.apps.load_settings(file);
+        loaded.map_err(|error| Failure::Usage(error.to_string()))
+    }
+
     pub(crate) fn pages(self, has_apps: bool) -> WebFiles {
         let of_apps = if has_apps { self.app_web_files } else { &[] };
         WebFiles::embedded(self.web_files).with(WebFiles::embedded(of_apps))
@@ -96,38 +95,22 @@ pub trait CliApplication: Debug + Send + Sync {
         &NoApps
     }
 
-    fn kind(&self) -> &'static dyn UnitKind {
-        self.sql().kind()
-    }
-
-    fn api(&self) -> ApplicationFactory {
-        gateway::no_apps
-    }
-
     fn calls(&self) -> &'static CallTable {
         &gateway::PLATFORM_CALLS
     }
 
-    fn pump_tasks(&self) -> Option<StartTasks> {
-        None
+    /// The checked configuration. The JSON has the applications' own keys that are set: see [`Settings::load_with`].
+    fn load_settings(&self, file: Option<&Path>) -> Result<(Settings, Value), ConfigError> {
+        Ok((grid_config::load(file)?, Value::Null))
     }
 
-    /// Takes a gateway's own records to the database, through files in the process's directory.
-    fn uploader(&self, _gateway: &Gateway, _directory: &Path) -> Option<Uploader> {
-        None
-    }
-
+    /// Adds subcommands, and options to the platform's subcommands.
     fn extend_command_line(&self, grid: clap::Command) -> clap::Command {
         grid
     }
 
-    /// `None` for a command of the platform.
+    /// `None` leaves the command line to the platform.
     fn parse(&self, _matches: &ArgMatches) -> Option<Box<dyn AppCommand>> {
-        None
-    }
-
-    /// A given option of `grid up` that needs the applications.
-    fn up_option_needing_apps(&self, _matches: &ArgMatches) -> Option<&'static str> {
         None
     }
 
@@ -136,61 +119,31 @@ pub trait CliApplication: Debug + Send + Sync {
         Box::pin(ok(Box::new(NoApps) as _))
     }
 
-    /// Runs before the node starts.
-    fn node_services(&self, _settings: &Settings) -> anyhow::Result<Box<dyn NodeServices>> {
+    /// Prepares the applications' part of a node or standalone gateway, before it serves.
+    fn extend_server(
+        &self,
+        _kind: ServerKind,
+        _settings: &Settings,
+        _app_settings: &Value,
+    ) -> anyhow::Result<Box<dyn ServerExtension>> {
         Ok(Box::new(NoApps))
     }
 
-    fn configure_standalone(&self, _gateway: &Gateway, _settings: &Settings) -> anyhow::Result<()> {
-        Ok(())
-    }
-
-    /// Returns a function that updates a node's gauges on each scrape.
-    fn gauges(
-        &self,
-        _client: GridClient<Platform>,
-        _outbox: Progress,
-    ) -> Box<dyn Fn() + Send + Sync> {
-        Box::new(|| ())
-    }
-
-    /// The admin route whose response [`Self::diagnose`] needs.
-    fn doctor_route(&self) -> Option<&'static str> {
+    fn doctor_check(&self) -> Option<AppCheck> {
         None
     }
 
-    /// `response` is null if no gateway answered.
-    fn diagnose(&self, _statuses: &[&NodeStatus], _response: &Value) -> Vec<Finding> {
-        Vec::new()
-    }
-
-    /// For `grid verify`: compares the entities that have tables of their own.
-    fn verify_entities<'a>(
+    /// For `grid verify`: compares the database with the grid. An override must include the two steps of this default.
+    fn verify<'a>(
         &self,
-        _run: &'a mut Verification<'_>,
-    ) -> Task<'a, Option<ComparedCounts>> {
-        Box::pin(ok(None))
-    }
-
-    /// For `grid verify`: checks sums over the tables, after their rows were compared.
-    fn verify_totals<'a>(&self, _run: &'a mut Verification<'_>) -> Task<'a, Option<Totals>> {
-        Box::pin(ok(None))
-    }
-
-    /// For `grid verify`: checks that the database has every archived entity.
-    fn verify_archive<'a>(&self, _run: &'a mut Verification<'_>) -> Task<'a, ()> {
-        Box::pin(ok(()))
-    }
-
-    /// Visits a partition's records in SQL, except the archived ones. `requests` are the support requests still in memory.
-    fn scan_records<'a>(
-        &self,
-        verifier: &'a mut Verifier,
-        partition: u32,
-        _requests: Vec<Uuid>,
-        visit: &'a mut (dyn FnMut(SqlRecord) + Send),
-    ) -> Task<'a, (), DatabaseError> {
-        Box::pin(verifier.scan_records(partition, visit))
+        run: &'a mut Verification<'_>,
+    ) -> Task<'a, Option<(ComparedCounts, Totals)>> {
+        let sql = self.sql();
+        Box::pin(async move {
+            compare_records(sql, run).await?;
+            run.report_dead_letters().await?;
+            Ok(None)
+        })
     }
 
     /// For `grid pump resync`: lists the entities that have tables of their own.
@@ -199,27 +152,6 @@ pub trait CliApplication: Debug + Send + Sync {
             Some(_) => Box::pin(err(needs_apps("--entity").into())),
             None => Box::pin(ok(Entities::default())),
         }
-    }
-
-    /// The subject of `grid audit proof` without `--change`.
-    fn proof_subject(&self, _bid: Option<Uuid>, _ticket: Option<Uuid>) -> Option<Subject> {
-        None
-    }
-
-    /// Opens the history of an entity that belongs to no deployed unit.
-    fn history<'a>(
-        &self,
-        _url: &'a str,
-        _id: Uuid,
-    ) -> Task<'a, Option<StoredHistory>, HistoryError> {
-        Box::pin(ok(None))
-    }
-
-    /// Runs `grid replay` for an entity that belongs to no deployed unit.
-    fn replay<'a>(&self, _context: &'a Context, _args: &'a ReplayArgs) -> Task<'a, ()> {
-        Box::pin(err(
-            needs_apps("a replay by UUID instead of UNIT/TYPE/ID").into()
-        ))
     }
 }
 
@@ -237,30 +169,13 @@ pub trait AppCommand: Debug {
     fn run(self: Box<Self>, context: &Context) -> Task<'_, ()>;
 }
 
-/// The external services that a node uses for the applications.
-pub trait NodeServices {
-    /// Runs as soon as the node's gateway has started.
-    fn configure(&self, _gateway: &Gateway, _settings: &Settings) -> anyhow::Result<()> {
-        Ok(())
-    }
-
-    fn job_runner(
-        &self,
-        _gateway: &Gateway,
-        _settings: &Settings,
-        _ticket_key: &[u8; SECRET_BYTES],
-    ) -> anyhow::Result<Arc<dyn JobRunner>> {
-        Ok(Arc::new(NoApps))
-    }
-}
-
-impl NodeServices for NoApps {}
+impl ServerExtension for NoApps {}
 
 impl CliApplication for NoApps {}
 
 impl Extension for NoApps {}
 
-pub(crate) fn needs_apps(subject: &str) -> Failure {
+pub fn needs_apps(subject: &str) -> Failure {
     Failure::Usage(format!(
         "this grid has no applications (--no-apps), and {subject} needs them"
     ))

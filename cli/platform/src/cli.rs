@@ -42,7 +42,6 @@ fn hide_app_options(command: clap::Command) -> clap::Command {
         "node" | "gateway" => &["payments", "mail"],
         "report" => &["event", "auction", "sale"],
         "replay" => &["lot", "viewer"],
-        "proof" => &["bid", "ticket"],
         "resync" => &["entity"],
         _ => &[],
     };

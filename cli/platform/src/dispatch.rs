@@ -82,8 +82,9 @@ async fn dispatch(
         }
         Command::Report(args) => sql::report::run(build, &context, args).await,
         Command::Replay(args) => match args.unit_entity() {
-            Some(entity) => sql::replay::of_unit(build.apps, &context, &args, entity).await,
-            None => build.apps.replay(&context, &args).await,
+            Some(entity) => sql::replay::of_unit(build.apps.sql(), &context, &args, entity).await,
+            // A build with the applications has parsed this as one of their commands.
+            None => Err(needs_apps("a replay by UUID instead of UNIT/TYPE/ID").into()),
         },
         Command::Load(_) => tools::load::exec(build.features),
         Command::Verify(args) => operations::verify::run(build, &context, args).await,

@@ -93,7 +93,6 @@ static GATEWAY_UPLOADS_JOB: JobSpec =
     JobSpec::internal("deposits", "receives the records of standalone gateways");
 
 /// The configuration for [`Pump::start`].
-#[derive(Debug)]
 pub struct PumpOptions {
     pub application: &'static dyn SqlApplication,
     pub start_tasks: Option<StartTasks>,

@@ -11,7 +11,11 @@ use grid::jobs::Task;
 use super::shared::PumpContext;
 
 /// Adds jobs, which must end when the pump stops. The path is [`PumpOptions::copies_directory`](super::PumpOptions).
-pub type StartTasks = fn(Arc<PumpContext>, PathBuf, &mut Vec<Task>) -> Arc<dyn ApplicationTasks>;
+pub type StartTasks = Box<
+    dyn FnOnce(Arc<PumpContext>, PathBuf, &mut Vec<Task>) -> Arc<dyn ApplicationTasks>
+        + Send
+        + Sync,
+>;
 
 pub trait ApplicationTasks: Debug + Send + Sync {
     /// Stores a standalone gateway's upload, or returns it if it is not the application's.

@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 
 use app_sql::resync::EntityKind;
 use app_sql::verify;
+use cli_platform::comparison::records::compare_records;
 use cli_platform::comparison::{
-    ComparedCounts, Differences, EXAMPLES_MAX, RETRY_PAUSE, Verification, database, diff_fields,
-    with_deadline_paused,
+    ComparedCounts, Differences, EXAMPLES_MAX, RETRY_PAUSE, Totals, Verification, database,
+    diff_fields, with_deadline_paused,
 };
 use cli_shared::api::Api;
 use data_pump::verify::Verifier;
@@ -74,8 +75,20 @@ fn describe(entity: &str, different: Differences) -> Vec<String> {
     found
 }
 
+/// The database's part of `grid verify`.
+pub(crate) async fn verify_all(
+    run: &mut Verification<'_>,
+) -> anyhow::Result<(ComparedCounts, Totals)> {
+    let compared = Box::pin(compare_entities(run)).await?;
+    compare_records(&app_sql::Apps, run).await?;
+    let totals = money::check(run).await?;
+    run.report_dead_letters().await?;
+    find_missing_archives(run).await?;
+    Ok((compared, totals))
+}
+
 /// Compares one event, auction or item at a time.
-pub(crate) async fn compare_entities(run: &mut Verification<'_>) -> anyhow::Result<ComparedCounts> {
+async fn compare_entities(run: &mut Verification<'_>) -> anyhow::Result<ComparedCounts> {
     let (api, verifier) = (run.api, &mut run.verifier);
     let (deadline, differences) = (&mut run.deadline, &mut *run.differences);
     let bar = run.output.bar(0, "sales, auctions and items");
@@ -112,7 +125,7 @@ pub(crate) async fn compare_entities(run: &mut Verification<'_>) -> anyhow::Resu
     Ok(compared)
 }
 
-pub(crate) async fn find_missing_archives(run: &mut Verification<'_>) -> anyhow::Result<()> {
+async fn find_missing_archives(run: &mut Verification<'_>) -> anyhow::Result<()> {
     let verifier = &mut run.verifier;
     let repaired_by = run.deadline.min(Instant::now() + PACK_REPAIR_WAIT);
     let mut lost = verify::lost_packs(verifier, LOST_PACKS_MAX).await;

@@ -44,7 +44,7 @@ pub(crate) async fn run(context: &Context, args: &ReplayArgs) -> anyhow::Result<
             expects_listing: args.lot.is_some() && args.until.is_none(),
         })
     };
-    match replay::run(&crate::Apps, context, args, &renderer).await {
+    match replay::run(&app_sql::Apps, context, args, &renderer).await {
         Err(error) if error.is::<MissingCreation>() => Err(incomplete().into()),
         outcome => outcome,
     }

@@ -1,6 +1,6 @@
 //! Connects the applications' routes to payment providers, mail and wallet passes, in nodes and standalone gateways.
 
-pub(crate) mod gauges;
+mod gauges;
 mod payment_providers;
 
 use std::path::Path;
@@ -10,32 +10,60 @@ use anyhow::Context as _;
 use app_api::{EventPublisher, GatewayExt as _};
 use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
 use app_sql::purchases::{self, Purchase};
-use cli_platform::application::NodeServices;
+use cli_platform::commands::server::extension::{ServerExtension, ServerKind};
 use cli_platform::commands::server::node_pump::PURCHASE_LOG_DIR;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
-use data_pump::pump::Uploader;
-use gateway::Gateway;
+use data_pump::pump::{StartTasks, Uploader};
+use gateway::{ApplicationFactory, Gateway};
+use grid::GridClient;
 use grid_config::Settings;
-use outbox::JobRunner;
+use outbox::{JobRunner, Progress};
+use processing_unit::Platform;
+use serde::Deserialize as _;
+use serde_json::Value;
 
+use crate::settings::AppSettings;
 use payment_providers::{configure_payments, for_gateway};
 
 struct Services {
-    providers: Providers,
+    /// Only a standalone gateway may lack them.
+    providers: Option<Providers>,
 }
 
-pub(crate) fn node_services(settings: &Settings) -> anyhow::Result<Box<dyn NodeServices>> {
+pub(crate) fn prepare(
+    kind: ServerKind,
+    settings: &Settings,
+    app_settings: &Value,
+) -> anyhow::Result<Box<dyn ServerExtension>> {
+    // The pattern is exhaustive, so that a new setting cannot be forgotten here.
+    let AppSettings {} = AppSettings::deserialize(app_settings)?;
     // Before the gateway starts, because its first response must already name the payment providers.
-    let providers = Providers::new(&settings.payments).map_err(|error| {
-        Failure::Usage(format!("the payment providers cannot be set up: {error}"))
-    })?;
+    let providers = match kind {
+        ServerKind::Node => Some(Providers::new(&settings.payments).map_err(|error| {
+            Failure::Usage(format!("the payment providers cannot be set up: {error}"))
+        })?),
+        ServerKind::StandaloneGateway => for_gateway(&settings.payments),
+    };
     Ok(Box::new(Services { providers }))
 }
 
-impl NodeServices for Services {
+impl ServerExtension for Services {
+    fn api(&self) -> ApplicationFactory {
+        app_api::application
+    }
+
     fn configure(&self, gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
-        configure_payments(gateway, &settings.payments, Some(self.providers.clone()))
+        enable_wallet_registration(gateway);
+        configure_payments(gateway, &settings.payments, self.providers.clone())
+    }
+
+    fn uploader(&self, gateway: &Gateway, directory: &Path) -> Option<Uploader> {
+        Some(purchase_uploader(gateway, directory))
+    }
+
+    fn pump_tasks(&self) -> Option<StartTasks> {
+        Some(Box::new(app_sql::start_tasks))
     }
 
     fn job_runner(
@@ -46,7 +74,6 @@ impl NodeServices for Services {
     ) -> anyhow::Result<Arc<dyn JobRunner>> {
         let pages_url = settings.gateway.public_url.clone();
         let pages_url = pages_url.unwrap_or_else(|| format!("http://{}", gateway.address()));
-        enable_wallet_registration(gateway);
         let mail_content = Arc::new(gateway.mail_content_source());
         let mailer = Mailer::new(&settings.mail, &pages_url, mail_content)
             .map_err(|error| Failure::Usage(format!("emails cannot be sent: {error}")))?;
@@ -54,17 +81,20 @@ impl NodeServices for Services {
         let pushes = PushSender::new(app_api::push_key(ticket_key), services);
         let mailer = mailer.with_pushes(pushes.context("push notifications cannot be sent")?);
         Ok(Arc::new(AppJobRunner {
-            providers: self.providers.clone(),
+            providers: self.providers.clone().unwrap_or_default(),
             mailer: Some(mailer),
             passes: Some(pass_updater(gateway)),
         }))
     }
-}
 
-pub(crate) fn configure_standalone(gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
-    configure_payments(gateway, &settings.payments, for_gateway(&settings.payments))?;
-    enable_wallet_registration(gateway);
-    Ok(())
+    fn gauges(
+        &self,
+        client: GridClient<Platform>,
+        outbox: Progress,
+    ) -> Box<dyn Fn() + Send + Sync> {
+        let gauges = gauges::Gauges::new(client.for_space());
+        Box::new(move || gauges.publish(&outbox))
+    }
 }
 
 /// Updates wallet passes when their event changes, with content from the gateway.
@@ -87,7 +117,7 @@ fn enable_wallet_registration(gateway: &Gateway) {
 }
 
 /// Converts the gateway's purchase records to the pump's types.
-pub(crate) fn purchase_uploader(gateway: &Gateway, directory: &Path) -> Uploader {
+fn purchase_uploader(gateway: &Gateway, directory: &Path) -> Uploader {
     let take = gateway.purchases();
     let take = Box::new(move || {
         let notes = take().into_iter();

@@ -24,7 +24,7 @@ pub(crate) struct VideoArgs {
 pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
-    let settings = grid_config::load(args.config.as_deref())
+    let (settings, _) = crate::settings::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
     let Some(origins) = settings.video.origins() else {
         let text = "set video.host to the name by which browsers reach this machine, here and on the gateways";

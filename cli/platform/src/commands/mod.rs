@@ -1,6 +1,6 @@
 //! The subcommands of `grid`, grouped by subject. Each defines its arguments and a `run` function.
 
-pub(crate) mod audit;
+pub mod audit;
 pub mod cluster;
 pub(crate) mod export;
 pub(crate) mod operations;

@@ -3,7 +3,7 @@
 //! `grid verify` compares everything, `grid pump resync` the entities that it can repair, and the load generator the entities
 //! that it sold.
 
-pub(crate) mod records;
+pub mod records;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -112,6 +112,19 @@ pub struct Verification<'a> {
     pub verifier: Verifier,
     pub deadline: Instant,
     pub differences: &'a mut Vec<String>,
+}
+
+impl Verification<'_> {
+    pub async fn report_dead_letters(&mut self) -> Result<(), Failure> {
+        let dead_letters = self.verifier.dead_letters(100).await;
+        for dead_letter in dead_letters.map_err(|error| database(&error))? {
+            self.differences.push(format!(
+                "a change is dead-lettered: {dead_letter}, {} ({})",
+                dead_letter.reason, dead_letter.error
+            ));
+        }
+        Ok(())
+    }
 }
 
 /// The sums that an application has checked.

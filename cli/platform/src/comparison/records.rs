@@ -8,13 +8,13 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Instant;
 
 use cli_shared::api::Api;
+use data_pump::SqlApplication;
 use data_pump::verify::{SqlRecord, UNIT_RECORD_KINDS, Verifier, stored_json};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, Verification, database, with_deadline_paused};
-use crate::application::CliApplication;
 use crate::status::cluster::ClusterStatus;
 
 /// The longest part of a record that a message quotes. A unit's value can have 64 KiB.
@@ -27,8 +27,13 @@ type Key = (String, Uuid, String);
 type Records = BTreeMap<Key, String>;
 type Visitor<'a> = &'a mut (dyn FnMut(Key, String) + Send);
 
-/// Visits a partition's records in the grid. Returns the IDs of its support requests, for [`scan_sql`].
-async fn scan_grid(api: &Api, partition: u32, visit: Visitor<'_>) -> anyhow::Result<Vec<Uuid>> {
+/// Visits a partition's records in the grid. Returns the parts of those whose kind is `collected_kind`, for [`scan_sql`].
+async fn scan_grid(
+    api: &Api,
+    partition: u32,
+    collected_kind: Option<&str>,
+    visit: Visitor<'_>,
+) -> anyhow::Result<Vec<Uuid>> {
     #[derive(Deserialize)]
     struct Listed {
         kind: String,
@@ -37,29 +42,29 @@ async fn scan_grid(api: &Api, partition: u32, visit: Visitor<'_>) -> anyhow::Res
         data: Box<RawValue>,
     }
     let mut pages = api.pages(&format!("/admin/v1/partitions/{partition}/records"));
-    let mut requests = Vec::new();
+    let mut parts = Vec::new();
     while let Some(page) = pages.fetch::<Listed>().await? {
         for row in page {
-            if row.kind == "request" {
-                requests.push(row.part.parse()?);
+            if collected_kind == Some(row.kind.as_str()) {
+                parts.push(row.part.parse()?);
             }
             visit_canonical(visit, (row.kind, row.entity, row.part), row.data.get());
         }
     }
-    Ok(requests)
+    Ok(parts)
 }
 
 async fn scan_sql(
-    apps: &dyn CliApplication,
+    apps: &dyn SqlApplication,
     verifier: &mut Verifier,
     partition: u32,
-    requests: Vec<Uuid>,
+    parts: Vec<Uuid>,
     visit: Visitor<'_>,
 ) -> anyhow::Result<()> {
     let mut visit_row =
         |row: SqlRecord| visit_canonical(visit, (row.kind, row.entity, row.part), &row.data);
     let scanned = apps
-        .scan_records(verifier, partition, requests, &mut visit_row)
+        .scan_records(verifier, partition, parts, &mut visit_row)
         .await;
     Ok(scanned.map_err(|error| database(&error))?)
 }
@@ -78,7 +83,7 @@ pub(crate) async fn units_in_grid(
     buckets: &[usize],
 ) -> anyhow::Result<Fields> {
     let mut fields = Fields::new();
-    scan_grid(api, partition, &mut |key, json| {
+    scan_grid(api, partition, None, &mut |key, json| {
         fields.extend(unit_field(&key, json, buckets))
     })
     .await?;
@@ -87,7 +92,7 @@ pub(crate) async fn units_in_grid(
 
 /// Like [`units_in_grid`], in SQL.
 pub(crate) async fn units_in_sql(
-    apps: &dyn CliApplication,
+    apps: &dyn SqlApplication,
     verifier: &mut Verifier,
     partition: u32,
     buckets: &[usize],
@@ -119,8 +124,8 @@ pub(crate) fn abridged(json: &str) -> String {
 }
 
 /// Compares the records of all partitions, retrying until they match or the deadline passes.
-pub(crate) async fn compare_records(
-    apps: &dyn CliApplication,
+pub async fn compare_records(
+    apps: &dyn SqlApplication,
     run: &mut Verification<'_>,
 ) -> anyhow::Result<()> {
     let (api, verifier, deadline) = (run.api, &mut run.verifier, &mut run.deadline);
@@ -160,7 +165,7 @@ fn bucket_of(key: &Key) -> usize {
 
 /// The buckets in which the records of the wanted kinds differ.
 pub(crate) async fn unequal_buckets(
-    apps: &dyn CliApplication,
+    apps: &dyn SqlApplication,
     api: &Api,
     verifier: &mut Verifier,
     partition: u32,
@@ -173,8 +178,12 @@ pub(crate) async fn unequal_buckets(
             *sum = sum.wrapping_add(hash((key, json)));
         }
     };
-    let requests = scan_grid(api, partition, &mut |key, json| add(&mut grid, key, json)).await?;
-    scan_sql(apps, verifier, partition, requests, &mut |key, json| {
+    let kind = apps.partly_archived_kind();
+    let parts = scan_grid(api, partition, kind, &mut |key, json| {
+        add(&mut grid, key, json)
+    })
+    .await?;
+    scan_sql(apps, verifier, partition, parts, &mut |key, json| {
         add(&mut sql, key, json)
     })
     .await?;
@@ -185,7 +194,7 @@ pub(crate) async fn unequal_buckets(
 
 /// Names the differences in the first few of the unequal buckets.
 async fn describe(
-    apps: &dyn CliApplication,
+    apps: &dyn SqlApplication,
     api: &Api,
     verifier: &mut Verifier,
     partition: u32,
@@ -194,11 +203,12 @@ async fn describe(
     let loaded: Vec<usize> = unequal.iter().copied().take(EXAMPLES_MAX).collect();
     let select = |key: Key, json: String| loaded.contains(&bucket_of(&key)).then_some((key, json));
     let (mut grid, mut sql) = (Records::new(), Records::new());
-    let requests = scan_grid(api, partition, &mut |key, json| {
+    let kind = apps.partly_archived_kind();
+    let parts = scan_grid(api, partition, kind, &mut |key, json| {
         grid.extend(select(key, json))
     })
     .await?;
-    scan_sql(apps, verifier, partition, requests, &mut |key, json| {
+    scan_sql(apps, verifier, partition, parts, &mut |key, json| {
         sql.extend(select(key, json))
     })
     .await?;

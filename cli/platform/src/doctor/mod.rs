@@ -34,7 +34,7 @@ mod units;
 
 use grid::health::HealthState;
 
-pub use finding::{Finding, Severity};
+pub use finding::{AppCheck, Finding, Severity};
 pub(crate) use from_node::SlowObservations;
 pub(crate) use gather::gather;
 pub use observations::node_list;

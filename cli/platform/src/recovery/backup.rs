@@ -166,7 +166,7 @@ pub(crate) async fn create(
     let grid_id = grid_id.context("no node reports its grid ID")?;
     let grid_id = Uuid::try_parse(&grid_id).context("the grid's ID is invalid")?;
     let space = match depth {
-        Check::State(build) => Some(build.select(cluster.has_apps())?.kind().space()),
+        Check::State(build) => Some(build.select(cluster.has_apps())?.sql().kind().space()),
         Check::Checksums => None,
     };
     create_directory(directory)?;
@@ -330,7 +330,7 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
 /// Checks every snapshot of a backup against the manifest.
 pub(crate) fn verify(build: Build, directory: &Path, output: Output) -> anyhow::Result<Manifest> {
     let manifest = read_manifest(directory)?;
-    let space = build.select(!manifest.no_apps)?.kind().space();
+    let space = build.select(!manifest.no_apps)?.sql().kind().space();
     let bar = output.bar(manifest.partitions.into(), "partitions checked");
     for file in bar.wrap_iter(manifest.files.iter()) {
         let path = directory.join(&file.file);
@@ -367,7 +367,7 @@ pub(crate) fn restore(
         let text = "--grid-id is the old grid's ID; choose a new one, so that the old grid's nodes and database are not taken for this one's";
         return Err(Failure::Usage(text.to_owned()).into());
     }
-    let mut new = NewGrid::begin(context, manifest.partitions, options.nodes, config)?;
+    let mut new = NewGrid::begin(build, context, manifest.partitions, options.nodes, config)?;
     new.grid_id = options.grid_id.unwrap_or(new.grid_id);
     let bar = context
         .output

@@ -18,6 +18,7 @@ use grid::elastic::Policy;
 use grid_core::{Partition, PartitionId};
 use uuid::Uuid;
 
+use crate::application::Build;
 use crate::supervise::free_ports;
 
 /// A grid under construction. It holds the data directory's lock.
@@ -47,13 +48,13 @@ impl Drop for NewGrid {
 impl NewGrid {
     /// Locks the data directory, which must hold no grid.
     pub(crate) fn begin(
+        build: Build,
         context: &mut Context,
         partitions: u32,
         nodes: u32,
         config: Option<&Path>,
     ) -> anyhow::Result<Self> {
-        let settings =
-            grid_config::load(config).map_err(|error| Failure::Usage(error.to_string()))?;
+        let (settings, _) = build.load_settings(config)?;
         context.data_dir.create()?;
         let lock = context.data_dir.lock()?;
         if context.data_dir.read()?.is_some() {

@@ -324,7 +324,7 @@ pub(crate) async fn restore(
     let has_apps = has_apps.map_err(|error| comparison::database(&error))?;
     let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
     let config = options.config.as_deref();
-    let new = NewGrid::begin(context, extent.partitions, options.nodes, config)?;
+    let new = NewGrid::begin(build, context, extent.partitions, options.nodes, config)?;
     if let Some(directory) = &options.backup {
         new.install_copies(directory)?;
     }

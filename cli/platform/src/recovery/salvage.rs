@@ -18,7 +18,7 @@ use grid::salvage::{SalvageError, Survivor, empty_partition, write_snapshot};
 use grid_core::{Partition, PartitionId, SpaceKind};
 use uuid::Uuid;
 
-use crate::application::{Build, CliApplication};
+use crate::application::Build;
 use crate::recovery::backup::{self, BackupFile, Manifest};
 use crate::recovery::backup_download::file_name;
 use crate::recovery::new_grid::clean_up;
@@ -41,7 +41,7 @@ pub(crate) struct SalvageOptions {
 /// A backup without its manifest. Dropping it removes its directory.
 #[derive(Debug)]
 pub(crate) struct Draft {
-    apps: &'static dyn CliApplication,
+    apps: &'static dyn data_pump::SqlApplication,
     directory: PathBuf,
     grid_id: Uuid,
     files: Vec<BackupFile>,
@@ -67,7 +67,7 @@ impl Draft {
         let has_apps = node_dirs
             .iter()
             .find_map(|directory| NodeRecord::has_apps(directory).ok()?);
-        let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
+        let apps = build.select(has_apps.unwrap_or(build.has_apps()))?.sql();
         backup::create_directory(&directory)?;
         let scratch = directory.join("scratch");
         let mut draft = Self {
@@ -190,7 +190,7 @@ impl Draft {
         let mut manifest = Manifest::new(
             self.grid_id,
             jiff::Timestamp::now(),
-            self.apps.sql().has_apps(),
+            self.apps.has_apps(),
             std::mem::take(&mut self.files),
             self.policy.take(),
         )?;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
+use data_pump::SqlApplication;
 use data_pump::history::{HistoryError, HistoryExtent, StoredHistory};
 use gateway::{HistoryEnd, HistoryLine};
 use grid_core::{PartitionId, Timestamp};
@@ -19,7 +20,6 @@ use uuid::Uuid;
 
 use super::Entry;
 use super::entries::Entries;
-use crate::application::CliApplication;
 
 /// The timeout for the next chunk of a response. The node may have to load a snapshot first.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
@@ -41,7 +41,7 @@ pub(crate) enum SourceChoice {
 
 #[derive(Debug)]
 pub(crate) struct HistorySources {
-    pub(crate) apps: &'static dyn CliApplication,
+    pub(crate) apps: &'static dyn SqlApplication,
     pub(crate) database_url: Option<String>,
     /// Whether the database was requested explicitly, which makes its failure an error.
     pub(crate) needs_database: bool,
@@ -139,7 +139,7 @@ impl HistorySources {
             return Ok(());
         };
         let mut reading = LogReader {
-            sql: self.apps.sql(),
+            sql: self.apps,
             grid_id: extent.map(|extent| extent.grid_id),
             after_index: extent.map_or(0, |extent| extent.upto_index),
             upto_index: None,
@@ -179,7 +179,7 @@ impl HistorySources {
 }
 
 async fn read_stored(
-    apps: &dyn CliApplication,
+    apps: &dyn SqlApplication,
     url: &str,
     (id, is_of_unit): (Uuid, bool),
     bar: &ProgressBar,
@@ -194,7 +194,7 @@ async fn read_stored(
     };
     let extent = history.extent();
     bar.set_length(extent.upto_index);
-    let decode = |json: &str| apps.sql().decode_change(json);
+    let decode = |json: &str| apps.decode_change(json);
     history
         .read(decode, |stored| {
             bar.set_position(stored.index);
@@ -215,7 +215,7 @@ enum Interruption {
 
 /// Reads a grid's log, resuming over as many responses as needed.
 struct LogReader {
-    sql: &'static dyn data_pump::SqlApplication,
+    sql: &'static dyn SqlApplication,
     /// The grid that the database belongs to.
     grid_id: Option<Uuid>,
     /// The last index read so far.

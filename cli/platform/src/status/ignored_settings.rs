@@ -9,6 +9,7 @@ use grid::jobs::JobSpec;
 use grid::{ClusterMap, NodeClient};
 use grid_config::{IdentityMode, Settings};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::process::open_files;
 use crate::status::cluster::ATTACHED_IGNORED_SETTINGS;
@@ -53,6 +54,8 @@ pub(crate) struct SettingsContext<'a> {
     pub(crate) file: Option<&'a Path>,
     /// The settings from that file and the environment.
     pub(crate) configured: &'a Settings,
+    /// The applications' own keys that are set there.
+    pub(crate) app_settings: &'a Value,
     /// The settings that the node runs with.
     pub(crate) effective: &'a Settings,
     /// The value of `--partitions`.
@@ -164,10 +167,13 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
         ..
     } = circumstances;
     let data_dir = &configured.node.data_dir;
+    let app_keys = changed_keys(circumstances.app_settings, &Value::Null);
+    let mut of_apps = vec!["payments.", "mail.server_url", "video.", "gateway.passes."];
+    of_apps.extend(app_keys.iter().map(String::as_str));
     // Key prefixes, whether they are unused, the reason, and the alternative to removing the setting.
     let rules: [(&[&str], bool, &str, &str); 7] = [
         (
-            &["payments.", "mail.server_url", "video.", "gateway.passes."],
+            of_apps.as_slice(),
             !effective.cluster.apps,
             "the grid has no applications",
             "create a grid without --no-apps",
@@ -213,7 +219,9 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
             "use --data-dir or --node-dir",
         ),
     ];
-    let changed = changed_keys(configured);
+    let json = |settings: &Settings| serde_json::to_value(settings).unwrap_or_default();
+    let mut changed = changed_keys(&json(configured), &json(&Settings::default()));
+    changed.extend_from_slice(&app_keys);
     let unused = rules.into_iter().filter(|(_, is_unused, ..)| *is_unused);
     unused
         .flat_map(|(prefixes, _, reason, remedy)| {
@@ -235,13 +243,8 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
 const READ_WITHOUT_THEIR_SECTION: [&str; 2] = ["mail.pages_url", "mail.texts_dir"];
 
 /// The keys whose value is not the default.
-fn changed_keys(settings: &Settings) -> Vec<String> {
-    fn collect(
-        key: &str,
-        value: &serde_json::Value,
-        default: &serde_json::Value,
-        keys: &mut Vec<String>,
-    ) {
+fn changed_keys(settings: &Value, defaults: &Value) -> Vec<String> {
+    fn collect(key: &str, value: &Value, default: &Value, keys: &mut Vec<String>) {
         match value.as_object() {
             Some(fields) => {
                 for (name, value) in fields {
@@ -253,9 +256,8 @@ fn changed_keys(settings: &Settings) -> Vec<String> {
             None => {}
         }
     }
-    let json = |settings: &Settings| serde_json::to_value(settings).unwrap_or_default();
     let mut keys = Vec::new();
-    collect("", &json(settings), &json(&Settings::default()), &mut keys);
+    collect("", settings, defaults, &mut keys);
     keys
 }
 
@@ -283,13 +285,15 @@ mod tests {
     fn ignored(text: &str, has_database: bool) -> Vec<String> {
         let file = tempfile::NamedTempFile::new().expect("temporary file");
         std::fs::write(file.path(), text).expect("written");
-        let configured = grid_config::load(Some(file.path())).expect("valid");
+        let (configured, app_settings) =
+            Settings::load_with::<Value>(Some(file.path()), &["loyalty"]).expect("valid");
         let mut effective = configured.clone();
         effective.cluster.partitions = 4;
         effective.node.data_dir = "node-1".into();
         let ignored = IgnoredSettings::new(SettingsContext {
             file: Some(file.path()),
             configured: &configured,
+            app_settings: &app_settings,
             effective: &effective,
             partitions_flag: Some(4),
             has_database,
@@ -310,7 +314,12 @@ mod tests {
         let pump = "[pump]\narchive_ended_after_days = 30";
         assert_eq!(ignored(pump, false), ["pump.archive_ended_after_days"]);
         assert_eq!(ignored(pump, true), [""; 0]);
+        assert_eq!(ignored("[loyalty]\npoints = 3", true), [""; 0]);
         for (text, key) in [
+            (
+                "[cluster]\napps = false\n[loyalty]\npoints = 3",
+                "loyalty.points",
+            ),
             ("[mail]\nfrom = 'a@example.com'", "mail.from"),
             ("[node]\ndata_dir = '/srv'", "node.data_dir"),
             (

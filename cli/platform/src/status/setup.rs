@@ -73,9 +73,16 @@ pub(crate) struct Setup {
 
 impl Setup {
     /// The digests are keyed with `ticket_key`, so that the settings cannot be guessed from them.
-    pub(crate) fn new(settings: &Settings, ticket_key: &[u8; SECRET_BYTES]) -> Self {
-        let digest = |section: Result<Value, serde_json::Error>| {
+    pub(crate) fn new(
+        settings: &Settings,
+        app_settings: &Value,
+        ticket_key: &[u8; SECRET_BYTES],
+    ) -> Self {
+        let digest = |name: &str, section: Result<Value, serde_json::Error>| {
             let mut section = section.unwrap_or_default();
+            if let Some(of_apps) = app_settings.get(name) {
+                section = Value::Array(vec![section, of_apps.clone()]);
+            }
             hash_files(&mut section);
             let hash = blake3::keyed_hash(ticket_key, section.to_string().as_bytes());
             hash.to_hex()[..16].to_owned()
@@ -94,10 +101,10 @@ impl Setup {
         let files = files.into_iter();
         Self {
             digests: SetupStatus {
-                payments: digest(serde_json::to_value(&settings.payments)),
-                mail: digest(serde_json::to_value(&settings.mail)),
-                signals: digest(serde_json::to_value(&settings.signals)),
-                services: digest(serde_json::to_value(&settings.services)),
+                payments: digest("payments", serde_json::to_value(&settings.payments)),
+                mail: digest("mail", serde_json::to_value(&settings.mail)),
+                signals: digest("signals", serde_json::to_value(&settings.signals)),
+                services: digest("services", serde_json::to_value(&settings.services)),
                 certificates: Vec::new(),
             },
             files: files
@@ -176,7 +183,7 @@ mod tests {
             settings.mail.user = Some("house".to_owned());
             settings.mail.password_file = Some(path);
             settings.mail.from = from.to_owned();
-            let status = Setup::new(&settings, &[3; SECRET_BYTES]).status();
+            let status = Setup::new(&settings, &Value::Null, &[3; SECRET_BYTES]).status();
             assert_eq!(status.payments.len(), 16);
             status.mail
         };
@@ -184,6 +191,16 @@ mod tests {
         assert_eq!(digest("b", "secret", "a@example.com"), known);
         assert_ne!(digest("a", "other", "a@example.com"), known);
         assert_ne!(digest("a", "secret", "b@example.com"), known);
+    }
+
+    #[test]
+    fn an_applications_key_changes_only_the_digest_of_its_section() {
+        let status =
+            |own: &Value| Setup::new(&Settings::default(), own, &[3; SECRET_BYTES]).status();
+        let without = status(&Value::Null);
+        let with = status(&serde_json::json!({"payments": {"points": 5}}));
+        assert_ne!(with.payments, without.payments);
+        assert_eq!(with.mail, without.mail);
     }
 
     #[test]
@@ -195,7 +212,7 @@ mod tests {
         let mut settings = Settings::default();
         settings.node.tls_ca_file = Some(certificates.ca());
         settings.node.tls_certificate_file = Some(certificates.node(1).0);
-        let setup = Setup::new(&settings, &[3; SECRET_BYTES]);
+        let setup = Setup::new(&settings, &Value::Null, &[3; SECRET_BYTES]);
         let ends = || {
             let ends = setup.status().certificates.into_iter();
             ends.map(|end| (end.purpose, end.days_left))

@@ -66,8 +66,8 @@ impl DisputeArgs {
                 "--recordings {}: there is no such folder",
                 folder.display()
             ))),
-            None => grid_config::load(None)
-                .map(|settings| recordings_folder(&settings.video, &context.data_dir))
+            None => crate::settings::load(None)
+                .map(|(settings, _)| recordings_folder(&settings.video, &context.data_dir))
                 .map_err(|error| Failure::Usage(error.to_string())),
         }
     }

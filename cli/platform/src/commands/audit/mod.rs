@@ -5,7 +5,7 @@
 
 mod check;
 mod key;
-mod proof;
+pub mod proof;
 mod root;
 mod verify;
 
@@ -111,7 +111,7 @@ pub(crate) async fn run(
     match command {
         AuditCommand::Verify(args) => verify::run(build, context, args).await,
         AuditCommand::Root(args) => root::run(context, &args).await,
-        AuditCommand::Proof(args) => proof::run(build, context, &args).await,
+        AuditCommand::Proof(args) => proof::run(context, &args, None).await,
         AuditCommand::Check(args) => check::run(context, &args),
         AuditCommand::Key => key::run(context),
     }

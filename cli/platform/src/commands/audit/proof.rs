@@ -8,43 +8,33 @@ use cli_shared::context::Context;
 use data_pump::audit::{Subject, prove};
 use data_pump::pump::ChangePosition;
 use serde_json::json;
-use uuid::Uuid;
 
 use super::time;
-use crate::application::{Build, needs_apps};
 use crate::commands::sql::database::DatabaseArgs;
 use crate::common::to_failure::ToFailure;
 
+/// The argument group of the options that select the change. Exactly one of them must be given.
+pub const SUBJECT: &str = "what";
+
 /// `grid audit proof`
 #[derive(Debug, Args)]
-#[command(group(ArgGroup::new("what").required(true).args(["bid", "ticket", "change"])))]
-pub(crate) struct ProofArgs {
-    /// Prove this bid
-    #[arg(long, value_name = "UUID")]
-    bid: Option<Uuid>,
-    /// Prove the sale of this ticket
-    #[arg(long, value_name = "UUID")]
-    ticket: Option<Uuid>,
+#[command(group(ArgGroup::new(SUBJECT).required(true)))]
+pub struct ProofArgs {
     /// Prove the change at this position: PARTITION:INDEX:SEQ
-    #[arg(long, value_name = "POSITION")]
+    #[arg(long, value_name = "POSITION", group = SUBJECT)]
     change: Option<ChangePosition>,
     /// Output file for the proof
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     #[command(flatten)]
-    database: DatabaseArgs,
+    pub database: DatabaseArgs,
 }
 
-pub(super) async fn run(build: Build, context: &Context, args: &ProofArgs) -> anyhow::Result<()> {
+/// `row` is the subject that an application's option has selected instead of `--change`.
+pub async fn run(context: &Context, args: &ProofArgs, row: Option<Subject>) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
-    let subject = match args.change {
-        Some(change) => Some(Subject::Change(change)),
-        None => build
-            .for_database(&url)
-            .await?
-            .proof_subject(args.bid, args.ticket),
-    };
-    let subject = subject.ok_or_else(|| needs_apps("a proof of a bid or a ticket"))?;
+    let subject = row.or(args.change.map(Subject::Change));
+    let subject = subject.context("name the change with --change")?;
     let proof = prove(&url, subject).await.map_err(ToFailure::failure)?;
     let mut text = serde_json::to_string_pretty(&proof)?;
     text.push('\n');

@@ -11,7 +11,6 @@ use data_pump::verify::Verifier;
 use serde::{Deserialize, Serialize};
 
 use crate::application::{Build, CliApplication};
-use crate::comparison::records::compare_records;
 use crate::comparison::{
     ComparedCounts, RETRY_PAUSE, Totals, Verification, await_database_caught_up, database,
     describe_scope, with_deadline_paused,
@@ -172,19 +171,9 @@ async fn compare_database(
         deadline,
         differences,
     };
-    let compared = apps.verify_entities(&mut run).await?;
-    compare_records(apps, &mut run).await?;
-    let sums = apps.verify_totals(&mut run).await?;
-    let dead_letters = run.verifier.dead_letters(100).await;
-    for dead_letter in dead_letters.map_err(|error| database(&error))? {
-        run.differences.push(format!(
-            "a change is dead-lettered: {dead_letter}, {} ({})",
-            dead_letter.reason, dead_letter.error
-        ));
-    }
-    apps.verify_archive(&mut run).await?;
+    let verified = apps.verify(&mut run).await?;
     run.verifier.pause().await;
-    Ok((compared, sums))
+    Ok(verified.unzip())
 }
 
 fn text(verdict: &Verdict) -> String {

@@ -296,7 +296,7 @@ impl Comparison<'_> {
     /// Stops after the first buckets that have a lasting difference. The flag says whether further unequal buckets were left.
     async fn compare_units(&mut self, partition: u32) -> anyhow::Result<(EntityComparison, bool)> {
         let verifier = &mut self.verifier;
-        let unequal = unequal_buckets(self.apps, &self.api, verifier, partition, is_of_unit);
+        let unequal = unequal_buckets(self.apps.sql(), &self.api, verifier, partition, is_of_unit);
         let unequal = Vec::from_iter(unequal.await?);
         let mut parts = unequal.chunks(LOADED_BUCKETS_MAX);
         let mut all = EntityComparison::default();
@@ -426,7 +426,7 @@ impl Comparison<'_> {
         match subject {
             Subject::Entity(entity) => entity.in_sql(verifier).await,
             Subject::Units(partition, buckets) => {
-                units_in_sql(self.apps, verifier, partition, buckets).await
+                units_in_sql(self.apps.sql(), verifier, partition, buckets).await
             }
         }
     }

@@ -22,6 +22,7 @@ use processing_unit::Platform;
 use serde_json::json;
 use uuid::Uuid;
 
+use super::extension::ServerKind;
 use super::gateway_tls;
 use super::node_pump::{PURCHASE_LOG_DIR, served};
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
@@ -125,7 +126,8 @@ async fn run_until_end(
     args: GatewayArgs,
     control: &mut ControlInputs,
 ) -> anyhow::Result<()> {
-    let mut settings = settings(&args)?;
+    let (mut settings, app_settings) = build.load_settings(args.config.as_deref())?;
+    apply_flags(&args, &mut settings);
     let data_dir = &context.data_dir;
     let default_key = data_dir.ticket_key_path();
     let ticket_key = read_ticket_key(args.ticket_key.as_ref().unwrap_or(&default_key))?;
@@ -144,8 +146,10 @@ async fn run_until_end(
     let starting = async {
         let connection = connect(&args, &settings).await?;
         let apps = select_apps(build, &args, &mut settings, connection.has_apps())?;
+        let extension =
+            apps.extend_server(ServerKind::StandaloneGateway, &settings, &app_settings)?;
         let gateway = Gateway::start(GatewayOptions {
-            application: apps.api(),
+            application: extension.api(),
             web_files: build.pages(settings.cluster.apps),
             listener: listen(args.listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.tls_listen).await?,
@@ -158,11 +162,11 @@ async fn run_until_end(
         })?;
         let process_gauges = ProcessGauges::new(&settings, directory.join(PURCHASE_LOG_DIR));
         telemetry.serve(&gateway, process_gauges, None);
-        apps.configure_standalone(&gateway, &settings)?;
+        extension.configure(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
         let client = connection.client();
         let mut reporter = StatsReporter::start(client, &directory, objectives, served(&gateway));
-        if let Some(uploader) = apps.uploader(&gateway, &directory) {
+        if let Some(uploader) = extension.uploader(&gateway, &directory) {
             reporter.spawn_uploader(connection.client(), uploader);
         }
         while !gateway.is_ready() {
@@ -220,13 +224,11 @@ async fn run_until_end(
     }
 }
 
-/// The configuration with the command line's overrides.
-fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
-    let mut settings = grid_config::load(args.config.as_deref())
-        .map_err(|error| Failure::Usage(error.to_string()))?;
+/// The command line overrides the configuration.
+fn apply_flags(args: &GatewayArgs, settings: &mut Settings) {
     if let Some(directory) = &args.certs {
         let certificates = Certificates::new(directory.clone());
-        certificates.configure(&mut settings, certificates.gateway(args.name));
+        certificates.configure(settings, certificates.gateway(args.name));
     }
     settings.node.tls_allow_plaintext |= args.allow_plaintext;
     if let Some(url) = &args.public_url {
@@ -235,7 +237,6 @@ fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
     if let Some(url) = &args.payments {
         settings.payments.provider_url = Some(url.clone());
     }
-    Ok(settings)
 }
 
 /// Follows the nodes, unless an option contradicts them.

@@ -1,5 +1,6 @@
 //! The long-running processes, `grid node` and `grid gateway`, and the code that assembles their parts.
 
+pub mod extension;
 pub(crate) mod gateway;
 pub(crate) mod gateway_tls;
 pub(crate) mod node;

@@ -16,9 +16,11 @@ use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{GridClient, GridNode, KeyOperation, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, PumpSettings, Settings};
 use processing_unit::Platform;
+use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
 
+use super::extension::{ServerExtension, ServerKind};
 use super::gateway_tls;
 pub(crate) use super::node_args::NodeArgs;
 use super::node_backups;
@@ -92,7 +94,7 @@ async fn run_until_end(
         control.instructions = Some(join.instructions);
         join.started
     });
-    let (mut settings, ignored) = settings(build, &args)?;
+    let (mut settings, app_settings, ignored) = settings(build, &args)?;
     let apps = build.select(settings.cluster.apps)?;
     grid::align_timers(Duration::from_millis(
         settings.cluster.heartbeat_interval_ms,
@@ -104,14 +106,14 @@ async fn run_until_end(
     let database_url = node_database::address(&args, started.is_some())?;
     let (mode, keys) = mode(&args, &settings, &ticket_key)?;
     let schedule = node_backups::schedule(&args, &settings)?;
-    let setup = Setup::new(&settings, &ticket_key);
+    let setup = Setup::new(&settings, &app_settings, &ticket_key);
     let _lock = lock(&args.node_dir, "node").await?;
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
     let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
     let own_token = admin_token(context, &args, &settings, started.is_some())?;
     let admin_token = gateway::AdminToken::parse(own_token.reveal())?;
-    let services = apps.node_services(&settings)?;
+    let extension = apps.extend_server(ServerKind::Node, &settings, &app_settings)?;
     let starting = async {
         let node = start_node(apps, &args, &settings).await?;
         if let Some(url) = &database_url {
@@ -121,8 +123,16 @@ async fn run_until_end(
             client: node.client(),
             admin_token,
         };
-        let gateway = start_gateway(build, &args, &settings, topology, ticket_key, mode).await?;
-        services.configure(&gateway, &settings)?;
+        let gateway = start_gateway(
+            build,
+            &*extension,
+            &args,
+            &settings,
+            topology,
+            ticket_key,
+            mode,
+        )
+        .await?;
         anyhow::Ok((node, gateway))
     };
     let (node, gateway) = tokio::select! {
@@ -136,21 +146,27 @@ async fn run_until_end(
     attach(&node.client(), &gateway, &settings);
     ignored.report(&node.client());
     let _recording = record_instance(&args, &node.client());
-    let mut pump = prepare_pump(apps, &args, &settings, (node.client(), &gateway), pump_keys);
+    let mut pump = prepare_pump(
+        apps,
+        &*extension,
+        &args,
+        &settings,
+        (node.client(), &gateway),
+        pump_keys,
+    );
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
     if let Some(url) = &database_url {
         pump.start_external(url);
     }
-    let runner = services.job_runner(&gateway, &settings, &ticket_key)?;
     let (outbox_runner, gauges) = outbox_runner::start(
-        apps,
+        apps.sql().kind(),
+        &*extension,
         &settings,
         &ticket_key,
         &gateway,
-        runner,
         node.client(),
-    );
+    )?;
     let process_gauges = ProcessGauges::new(&settings, args.node_dir.join(PURCHASE_LOG_DIR));
     telemetry.serve(&gateway, process_gauges, Some(gauges));
     let monitor = start_monitor(apps, &args, &gateway, &pump, own_token, schedule)?;
@@ -166,6 +182,7 @@ async fn run_until_end(
 
 async fn start_gateway(
     build: Build,
+    extension: &dyn ServerExtension,
     args: &NodeArgs,
     settings: &Settings,
     topology: Topology,
@@ -173,7 +190,7 @@ async fn start_gateway(
     mode: Mode,
 ) -> anyhow::Result<Gateway> {
     let gateway = Gateway::start(GatewayOptions {
-        application: build.select(settings.cluster.apps)?.api(),
+        application: extension.api(),
         web_files: build.pages(settings.cluster.apps),
         listener: listen(args.gateway_listen).await?,
         tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
@@ -184,6 +201,7 @@ async fn start_gateway(
     })?;
     // Not ready until the grid has verified this node's keys.
     gateway.set_starting(true);
+    extension.configure(&gateway, settings)?;
     Ok(gateway)
 }
 
@@ -263,6 +281,7 @@ fn attach_setup(client: &GridClient<Platform>, setup: Setup) {
 /// Prepares the pump, which starts once its database is known.
 fn prepare_pump(
     apps: &'static dyn CliApplication,
+    extension: &dyn ServerExtension,
     args: &NodeArgs,
     settings: &Settings,
     (client, gateway): (GridClient<Platform>, &Gateway),
@@ -282,18 +301,18 @@ fn prepare_pump(
         served: Some(served(gateway)),
         uploader: match args.no_database {
             true => None,
-            false => apps.uploader(gateway, &args.node_dir),
+            false => extension.uploader(gateway, &args.node_dir),
         },
+        start_tasks: extension.pump_tasks(),
         directory: args.node_dir.clone(),
         running: None,
         database: std::sync::Arc::default(),
     }
 }
 
-/// The configuration with the command line's overrides, and the settings that cannot take effect.
-fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
-    let configured = grid_config::load(args.config.as_deref())
-        .map_err(|error| Failure::Usage(error.to_string()))?;
+/// The configuration with the command line's overrides, the applications' own settings, and the settings that cannot take effect.
+fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, Value, IgnoredSettings), Failure> {
+    let (configured, app_settings) = build.load_settings(args.config.as_deref())?;
     let mut settings = configured.clone();
     settings.cluster.apps &= build.has_apps() && !args.no_apps;
     // A restored node's own directory records the choice only at its first start.
@@ -355,11 +374,12 @@ fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, IgnoredSettings)
     let ignored = IgnoredSettings::new(SettingsContext {
         file: args.config.as_deref(),
         configured: &configured,
+        app_settings: &app_settings,
         effective: &settings,
         partitions_flag: args.partitions,
         has_database: !args.no_database,
     });
-    Ok((settings, ignored))
+    Ok((settings, app_settings, ignored))
 }
 
 /// How the gateway authenticates clients, and the keys that all nodes must share.
@@ -423,7 +443,7 @@ async fn start_node(
         settings: settings.node.clone(),
         keep_for_pump: !args.no_database,
     };
-    let started = GridNode::start_as(apps.kind().space(), options).await;
+    let started = GridNode::start_as(apps.sql().kind().space(), options).await;
     started.map_err(|error| match error {
         StartError::Removed { .. } => removed().into(),
         error => {

@@ -7,7 +7,7 @@ use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::export::Exporter;
 pub use data_pump::pump::spool_files::PURCHASE_LOG_DIR;
-use data_pump::pump::{Pump, PumpOptions, RequestStats, Uploader, WriterStatus};
+use data_pump::pump::{Pump, PumpOptions, RequestStats, StartTasks, Uploader, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;
 use grid_config::{ExportSettings, ObjectiveSettings, PumpSettings};
@@ -37,6 +37,8 @@ pub(crate) struct NodePump {
     pub(crate) served: Option<RequestTotals>,
     /// Moved into the pump when it starts.
     pub(crate) uploader: Option<Uploader>,
+    /// Moved into the pump when it starts.
+    pub(crate) start_tasks: Option<StartTasks>,
     /// The node's directory.
     pub(crate) directory: PathBuf,
     pub(crate) running: Option<Pump>,
@@ -76,7 +78,7 @@ impl NodePump {
         }
         let started = Pump::start(PumpOptions {
             application: self.apps.sql(),
-            start_tasks: self.apps.pump_tasks(),
+            start_tasks: self.start_tasks.take(),
             client: self.client.clone(),
             grid_id: self.grid_id,
             database_url: database.url,

@@ -1,33 +1,32 @@
 //! Runs a node's outbox jobs, and reports their progress to the gateway, the node's status and the metrics.
 
-use std::sync::Arc;
-
 use cli_shared::data_dir::SECRET_BYTES;
 use gateway::{Gateway, JobProgress, JobProgressSource};
 use grid::GridClient;
 use grid_config::Settings;
 use outbox::webhooks::{Secrets, WebhookSender};
-use outbox::{JobRunner, Outbox, Progress};
-use processing_unit::Platform;
+use outbox::{Outbox, Progress};
+use processing_unit::{Platform, UnitKind};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::application::CliApplication;
+use super::extension::ServerExtension;
 use crate::status::cluster::ATTACHED_EXTERNAL_SERVICES;
 use crate::telemetry::NodeGauges;
 
 /// Runs outbox jobs until the guard is dropped.
 pub(crate) fn start(
-    apps: &dyn CliApplication,
+    kind: &'static dyn UnitKind,
+    extension: &dyn ServerExtension,
     settings: &Settings,
     ticket_key: &[u8; SECRET_BYTES],
     gateway: &Gateway,
-    runner: Arc<dyn JobRunner>,
     client: GridClient<Platform>,
-) -> (DropGuard, NodeGauges) {
+) -> anyhow::Result<(DropGuard, NodeGauges)> {
+    let runner = extension.job_runner(gateway, settings, ticket_key)?;
     let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key))
         .with_services(&settings.services);
     let (service_names, job_kinds) = (runner.service_names(), runner.job_kinds());
-    let outbox = Outbox::new(apps.kind(), runner, Some(webhooks));
+    let outbox = Outbox::new(kind, runner, Some(webhooks));
     let (services, progress) = (outbox.services(), outbox.progress());
     let stop = CancellationToken::new();
     outbox.spawn(client.clone(), stop.clone());
@@ -37,15 +36,15 @@ pub(crate) fn start(
     });
     gateway.set_job_progress(job_progress_source(progress.clone()));
     let gauges = NodeGauges {
-        kind: apps.kind(),
-        publish_apps: apps.gauges(client.clone(), progress.clone()),
+        kind,
+        publish_apps: extension.gauges(client.clone(), progress.clone()),
         client,
         services,
         service_names,
         job_kinds,
         progress,
     };
-    (stop.drop_guard(), gauges)
+    Ok((stop.drop_guard(), gauges))
 }
 
 /// The progress of outbox jobs, in the gateway's types.

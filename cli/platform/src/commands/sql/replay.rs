@@ -11,6 +11,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use data_pump::SqlApplication;
 use grid_core::Timestamp;
 use indicatif::ProgressBar;
 use processing_unit::units::Address;
@@ -19,7 +20,6 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::database;
-use crate::application::CliApplication;
 use crate::commands::tools::call_unit::deployed_manifest;
 use crate::common::moment::Moment;
 use crate::common::time_format::to_jiff;
@@ -180,7 +180,7 @@ impl TimeRange {
 }
 
 impl ReplayArgs {
-    pub(crate) fn unit_entity(&self) -> Option<&Address> {
+    pub fn unit_entity(&self) -> Option<&Address> {
         self.subject.address.as_ref()
     }
 }
@@ -195,7 +195,7 @@ async fn is_grouped(context: &Context, entity: &Address) -> Option<bool> {
 
 /// An entity's key depends on whether its type is grouped. If that is unknown, each possible key is tried.
 pub(crate) async fn of_unit(
-    apps: &'static dyn CliApplication,
+    apps: &'static dyn SqlApplication,
     context: &Context,
     args: &ReplayArgs,
     entity: &Address,
@@ -224,7 +224,7 @@ pub(crate) async fn of_unit(
 }
 
 async fn of_address(
-    apps: &'static dyn CliApplication,
+    apps: &'static dyn SqlApplication,
     context: &Context,
     args: &ReplayArgs,
     entity: &Address,
@@ -244,7 +244,7 @@ async fn of_address(
 pub type NewRenderer<'a> = &'a dyn Fn(Format, Box<dyn Write>) -> Box<dyn Renderer>;
 
 pub async fn run(
-    apps: &'static dyn CliApplication,
+    apps: &'static dyn SqlApplication,
     context: &Context,
     args: &ReplayArgs,
     renderer: NewRenderer<'_>,
@@ -315,7 +315,7 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 }
 
 fn sources(
-    apps: &'static dyn CliApplication,
+    apps: &'static dyn SqlApplication,
     context: &Context,
     args: &ReplayArgs,
 ) -> anyhow::Result<HistorySources> {

@@ -112,7 +112,7 @@ pub(crate) async fn run(
         }
         BackupCommand::List(args) => {
             let output = context.output;
-            tokio::task::spawn_blocking(move || backup_store::list(&args, output)).await?
+            tokio::task::spawn_blocking(move || backup_store::list(build, &args, output)).await?
         }
         BackupCommand::Verify(args) => {
             let output = context.output;
@@ -158,7 +158,7 @@ fn scratch_name() -> anyhow::Result<String> {
 }
 
 fn verify(build: Build, args: &VerifyArgs, output: Output) -> anyhow::Result<backup::Manifest> {
-    let mut local = args.source.fetch(output, || match &args.unpack {
+    let mut local = args.source.fetch(build, output, || match &args.unpack {
         Some(directory) => Ok(directory.clone()),
         None => Ok(std::env::temp_dir().join(scratch_name()?)),
     })?;
@@ -173,7 +173,7 @@ fn restore(
     args: &RestoreArgs,
 ) -> anyhow::Result<backup::RestoredBackup> {
     let (output, data_dir) = (context.output, &mut context.data_dir);
-    let local = args.source.fetch(output, || {
+    let local = args.source.fetch(build, output, || {
         // Before a download that may take hours.
         if data_dir.read()?.is_some() {
             return Err(data_dir

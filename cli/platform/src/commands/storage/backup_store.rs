@@ -9,6 +9,7 @@ use cli_shared::output::{Output, table, with_commas};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::application::Build;
 use crate::recovery::backup::create_directory;
 use crate::recovery::new_grid::clean_up;
 use crate::recovery::offsite::catalogue::{self, CONTENTS, LATEST, StoredBackup};
@@ -47,8 +48,8 @@ fn usage(error: impl std::fmt::Display) -> Failure {
 }
 
 impl StoreArgs {
-    fn open(&self) -> Result<(Box<dyn Store>, Vec<StoredBackup>), Failure> {
-        let mut settings = grid_config::load(self.config.as_deref()).map_err(usage)?;
+    fn open(&self, build: Build) -> Result<(Box<dyn Store>, Vec<StoredBackup>), Failure> {
+        let (mut settings, _) = build.load_settings(self.config.as_deref())?;
         let backup = &mut settings.backup;
         match &self.store {
             Some(url) if url.contains("://") => backup.destination = Some(url.clone()),
@@ -118,6 +119,7 @@ impl SourceArgs {
     /// A backup in a store is decrypted into the new directory that `target` returns.
     pub(super) fn fetch(
         &self,
+        build: Build,
         output: Output,
         target: impl FnOnce() -> anyhow::Result<PathBuf>,
     ) -> anyhow::Result<LocalBackup> {
@@ -137,7 +139,7 @@ impl SourceArgs {
             });
         };
         let identities = read_identities(key_file)?;
-        let (store, backups) = self.place.open()?;
+        let (store, backups) = self.place.open(build)?;
         let backup = catalogue::select(&backups, &name)?;
         let directory = target()?;
         create_directory(&directory)?;
@@ -155,8 +157,8 @@ impl SourceArgs {
     }
 }
 
-pub(super) fn list(args: &StoreArgs, output: Output) -> anyhow::Result<()> {
-    let (_, backups) = args.open()?;
+pub(super) fn list(build: Build, args: &StoreArgs, output: Output) -> anyhow::Result<()> {
+    let (_, backups) = args.open(build)?;
     let entry = |backup: &StoredBackup| {
         json!({
             "grid_id": backup.grid_id,

@@ -13,12 +13,16 @@ use tokio::sync::watch;
 use super::database::DatabaseState;
 use crate::application::Task;
 
+/// The argument group of the applications' flags that `grid up` rejects for a grid without applications.
+pub const NEEDS_APPS: &str = "needs_apps";
+
 /// The state of `grid up` before it starts any process.
 pub struct Startup<'a> {
     pub context: &'a Context,
     /// The options of `grid up`.
     pub matches: &'a ArgMatches,
     pub settings: &'a Settings,
+    pub app_settings: &'a Value,
     pub nodes: usize,
     pub database: watch::Receiver<DatabaseState>,
 }

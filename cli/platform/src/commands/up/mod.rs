@@ -121,8 +121,7 @@ pub(crate) async fn run(
     let known = context.data_dir.read()?;
     let is_new = known.is_none();
     let mut saved = saved_options::merge(&context, &mut args, known.as_ref())?;
-    let settings = grid_config::load(args.config.as_deref())
-        .map_err(|error| Failure::Usage(error.to_string()))?;
+    let (settings, app_settings) = build.load_settings(args.config.as_deref())?;
     args.no_apps |= !settings.cluster.apps;
     let apps = select_apps(build, &mut args, known.as_ref(), matches)?;
     data_pump::export::check(apps.sql(), &settings.export)
@@ -155,6 +154,7 @@ pub(crate) async fn run(
         context: &context,
         matches,
         settings: &settings,
+        app_settings: &app_settings,
         nodes: grid.nodes.len(),
         database: database.clone(),
     };
@@ -212,7 +212,8 @@ fn select_apps(
         None => build.has_apps() && !args.no_apps,
     };
     args.no_apps = !has_apps;
-    match build.apps.up_option_needing_apps(matches) {
+    let app_flags = matches.try_get_many::<clap::Id>(extension::NEEDS_APPS);
+    match app_flags.ok().flatten().and_then(Iterator::min) {
         Some(option) if args.no_apps => Err(needs_apps(&format!("--{option}"))),
         _ => build.select(has_apps),
     }
