@@ -139,8 +139,17 @@ impl<S: Space> GridConnection<S> {
     /// # Errors
     /// See [`ConnectError`].
     pub async fn open(options: ConnectOptions, timeout: Duration) -> Result<Self, ConnectError> {
+        Self::open_as(S::kind(), options, timeout).await
+    }
+
+    /// Like [`Self::open`], for a process that knows the feature levels of the space `kind`; see [`SpaceClient::for_space`].
+    pub async fn open_as(
+        kind: &'static dyn SpaceKind,
+        options: ConnectOptions,
+        timeout: Duration,
+    ) -> Result<Self, ConnectError> {
         Ok(Self {
-            connection: Connection::open(S::kind(), options, timeout).await?,
+            connection: Connection::open(kind, options, timeout).await?,
             space: PhantomData,
         })
     }

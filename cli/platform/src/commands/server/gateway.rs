@@ -144,7 +144,7 @@ async fn run_until_end(
     let telemetry = Telemetry::start(&settings.tracing, &format!("gateway-{}", random_uuid()?))?;
 
     let starting = async {
-        let connection = connect(&args, &settings).await?;
+        let connection = connect(build, &args, &settings).await?;
         let apps = select_apps(build, &args, &mut settings, connection.has_apps())?;
         let extension =
             apps.extend_server(ServerKind::StandaloneGateway, &settings, &app_settings)?;
@@ -276,6 +276,7 @@ fn mode(
 }
 
 async fn connect(
+    build: Build,
     args: &GatewayArgs,
     settings: &Settings,
 ) -> anyhow::Result<GridConnection<Platform>> {
@@ -284,7 +285,9 @@ async fn connect(
         grid_id: args.grid_id.map(|id| id.as_u128()),
         settings: settings.node.clone(),
     };
-    let connected = GridConnection::open(options, NODES_WAIT).await;
+    // The applications may know newer feature levels than `Platform` does.
+    let space = build.apps.sql().kind().space();
+    let connected = GridConnection::open_as(space, options, NODES_WAIT).await;
     connected.map_err(|error| match error {
         ConnectError::Options(text) => Failure::Usage(text).into(),
         ConnectError::Refused { .. } | ConnectError::Unreachable(_) => {
