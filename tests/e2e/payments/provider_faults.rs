@@ -31,6 +31,10 @@ async fn every_payment_gets_seats_or_a_refund_despite_a_killed_leader_and_a_prov
     let report = outcome.done();
     assert_eq!(report["ok"], true, "{report:#}");
     assert!(report["killed"][0]["pid"].is_i64(), "{report:#}");
+    assert!(
+        report["sale"]["figures"]["disconnects"].as_u64() > Some(0),
+        "{report:#}"
+    );
     assert_had_load(&report["cancelled"]["phases"][1]);
     let settled = &report["settled"];
     assert_eq!(settled["sql"], grid.has_database(), "{settled}");

@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::harness::database::Database;
 use crate::harness::fault::{Fault, KillRecord};
 use crate::harness::pace::StopSignal;
-use crate::harness::plan::Plan;
+use crate::harness::plan::{DRAIN_WAIT, Plan};
 use crate::harness::report::{Run, Stopwatch};
 use crate::payments::{
     ActionCounts, BehaviourShares, Buyers, Order, PaymentBurstPlan, PaymentBurstReport,
@@ -193,7 +193,13 @@ impl PaymentsRun<'_> {
             payment_mode: PaymentMode::Provider(Some(buyers)),
         };
         let watch = Stopwatch::start();
-        let mut selling = RunningSales::open(&plan, vec![on_sale], pacing).await?;
+        // A fault can strike late on a busy machine, and the buyers must outlast it.
+        let has_faults = self.args.kills > 0 || self.args.away > 0;
+        let mut schedule = plan.clone();
+        if has_faults {
+            schedule.duration += DRAIN_WAIT;
+        }
+        let mut selling = RunningSales::open(&schedule, vec![on_sale], pacing).await?;
         let start = selling.start;
         let faults = self.faults(duration)?;
         let inject = async {
@@ -212,7 +218,21 @@ impl PaymentsRun<'_> {
         };
         let tasks = selling.take_tasks();
         let sale = plan.watch(self.context.output, "on sale, seconds", start, tasks);
-        tokio::try_join!(sale, inject, outage)?;
+        let disturb = async {
+            tokio::try_join!(inject, outage)?;
+            if has_faults {
+                let wanted = selling.recorder.figures()?.requests + plan.connections as u64;
+                tokio::time::sleep_until((start + duration).into()).await;
+                while selling.recorder.figures()?.requests <= wanted
+                    && start.elapsed() < schedule.duration
+                {
+                    tokio::time::sleep(Duration::from_millis(100)).await;
+                }
+                plan.stop.end();
+            }
+            anyhow::Ok(())
+        };
+        tokio::try_join!(sale, Box::pin(disturb))?;
         let killed = faults.iter().filter_map(Fault::killed).collect();
         Ok((watch.stop(&selling.recorder, &plan)?, killed))
     }
@@ -242,6 +262,10 @@ impl PaymentsRun<'_> {
             {
                 return Ok(result);
             }
+            eprintln!(
+                "the provider's records changed during this comparison, so it is repeated:\n{}",
+                result.text()
+            );
             attempts += 1;
         }
     }
