@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::error::Error;
+
 /// Upper bound of the first delay. The bound doubles with each attempt.
 const DELAY_MIN: Duration = Duration::from_millis(100);
 /// Upper bound of all delays, unless a gateway requests a longer one.
@@ -22,6 +24,17 @@ impl Backoff {
         let mut random = [u8::MAX; 2];
         let _ = getrandom::fill(&mut random);
         half + half.mul_f64(f64::from(u16::from_le_bytes(random)) / f64::from(u16::MAX))
+    }
+
+    /// The delay that a rejection requests, or else the next one.
+    pub(crate) fn delay_after(&mut self, error: &Error) -> Duration {
+        match error {
+            Error::Refused {
+                retry_after: Some(delay),
+                ..
+            } => *delay,
+            _ => self.next_delay(),
+        }
     }
 
     pub(crate) fn reset(&mut self) {

@@ -6,31 +6,27 @@
 //! A request is resent with the same idempotency key until its deadline, so it is executed at most once. Each update is
 //! delivered to the caller once and in order, even across reconnections.
 
-mod connection;
+mod driver;
 mod units;
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Map;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 pub use self::units::AnyUpdate;
-use crate::backoff::Backoff;
+use crate::engine::{Connection, DEADLINE_DEFAULT, Kind, Mode};
 use crate::error::Error;
 use crate::gateways::Gateways;
-use crate::identity::{Authenticator, Identity};
+use crate::identity::Identity;
 use crate::message::{Request, Topic};
-use crate::socket::{Socket, SocketError};
-use crate::subscription::Subscription;
+use crate::subscription::{Subscription, TopicSubscriptions};
 use crate::unit_subscriptions::UnitSubscriptions;
 use crate::update::{Bid, Event, Hold, Place, Ticket, Update};
 
-/// How long a request is retried, unless the caller sets another deadline.
-const DEADLINE_DEFAULT: Duration = Duration::from_secs(30);
 /// The gateway's limit for one connection.
 const SUBSCRIPTIONS_MAX: usize = 256;
 
@@ -39,20 +35,10 @@ const SUBSCRIPTIONS_MAX: usize = 256;
 /// A request is retried with the same idempotency key until its deadline, so it is executed at most once.
 #[derive(Debug)]
 pub struct Client {
-    gateways: Gateways,
-    gateway: usize,
-    authenticator: Authenticator,
+    connection: Connection,
     deadline: Duration,
-    socket: Option<Socket>,
-    backoff: Backoff,
-    reconnect_at: Instant,
-    connected_at: Instant,
-    /// When the last message arrived, or the heartbeat was sent. Stored here, so that it outlasts a cancelled call.
-    silent_since: Instant,
-    awaits_heartbeat: bool,
     next_id: u64,
-    subscriptions: Vec<Subscription>,
-    updates: VecDeque<Update>,
+    topics: TopicSubscriptions,
     units: UnitSubscriptions,
 }
 
@@ -78,19 +64,9 @@ struct Tickets {
 #[derive(Deserialize)]
 struct EmptyReply {}
 
-/// Decides how a request's failures are handled.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Purpose {
-    Command,
-    Query,
-    /// Reopens a subscription, which must not hold up the updates of the others.
-    Resume,
-}
-
-impl Purpose {
-    fn is_postponed_by(self, error: &Error) -> bool {
-        self == Self::Resume && matches!(error, Error::Refused { code, .. } if code.is_retryable())
-    }
+/// Whether the subscription is reopened later, while the others deliver their updates.
+fn is_postponed(kind: &Kind, error: &Error) -> bool {
+    matches!((kind, error), (Kind::Resume, Error::Refused { code, .. }) if code.is_retryable())
 }
 
 fn is_due(at: Option<Instant>) -> bool {
@@ -127,29 +103,18 @@ impl Client {
         // Request IDs are also idempotency keys, which are scoped to the user. A random start keeps the user's other
         // connections from using the same keys.
         let mut first_id = [0; 6];
-        getrandom::fill(&mut first_id).map_err(|error| {
-            Error::Unreachable(SocketError::Io(std::io::Error::other(error.to_string())))
-        })?;
+        getrandom::fill(&mut first_id).map_err(|error| Error::unreachable(&error))?;
         let first_id = first_id
             .iter()
             .fold(1, |all, byte| all << 8 | u64::from(*byte));
         let mut client = Self {
-            gateway: first_id as usize,
-            gateways,
-            authenticator: Authenticator::new(identity),
+            connection: Connection::new(gateways, first_id as usize, identity, Mode::Exclusive),
             deadline,
-            socket: None,
-            backoff: Backoff::default(),
-            reconnect_at: Instant::now(),
-            connected_at: Instant::now(),
-            silent_since: Instant::now(),
-            awaits_heartbeat: false,
             next_id: first_id,
-            subscriptions: Vec::new(),
-            updates: VecDeque::new(),
+            topics: TopicSubscriptions::default(),
             units: UnitSubscriptions::default(),
         };
-        client.ping().await?;
+        client.request::<IgnoredAny>(Request::Ping).await?;
         Ok(client)
     }
 
@@ -243,24 +208,24 @@ impl Client {
         topic: Topic,
         updates_per_s: Option<f64>,
     ) -> Result<(), Error> {
-        self.remove_subscription(topic);
+        self.topics.remove(topic);
         self.check_subscription_limit()?;
         let subscription = Subscription::new(topic, updates_per_s);
-        self.subscriptions.push(subscription);
-        let purpose = match topic {
-            Topic::Queue(_) => Purpose::Command,
-            _ => Purpose::Query,
+        self.topics.all.push(subscription);
+        let kind = match topic {
+            Topic::Queue(_) => Kind::Command,
+            _ => Kind::Query,
         };
-        let opened = self.open(topic, purpose).await;
+        let opened = self.open(topic, kind).await;
         if opened.is_err() {
-            self.remove_subscription(topic);
+            self.topics.remove(topic);
         }
         opened
     }
 
     /// Ends a subscription, or leaves a waiting room.
     pub async fn unsubscribe(&mut self, topic: Topic) -> Result<(), Error> {
-        self.remove_subscription(topic);
+        self.topics.remove(topic);
         self.request::<EmptyReply>(Request::Unsubscribe(topic))
             .await
             .map(drop)
@@ -272,11 +237,11 @@ impl Client {
     /// This method is cancel safe: dropping the future loses no update.
     pub async fn next_update(&mut self) -> Result<Update, Error> {
         loop {
-            if let Some(update) = self.take_update() {
+            if let Some(update) = self.topics.take_update() {
                 return Ok(update);
             }
-            match self.closed_topic() {
-                Some((at, topic)) if is_due(at) => self.open(topic, Purpose::Resume).await?,
+            match self.topics.closed() {
+                Some((at, topic)) if is_due(at) => self.open(topic, Kind::Resume).await?,
                 closed => self.listen(closed.and_then(|(at, _)| at)).await?,
             }
         }
@@ -286,29 +251,11 @@ impl Client {
     /// it, and returns a retryable error whenever that has failed for the length of the deadline.
     #[must_use]
     pub fn is_live(&self) -> bool {
-        self.closed_topic().is_none() && self.units.closed().is_none()
-    }
-
-    /// Takes the next update from the queue, and advances its subscription's cursor.
-    fn take_update(&mut self) -> Option<Update> {
-        let update = self.updates.pop_front()?;
-        if update.event.ends_waiting() {
-            self.remove_subscription(update.topic);
-        } else if let Some(subscription) = self.subscription(update.topic) {
-            subscription.mark_delivered(&update);
-        }
-        Some(update)
-    }
-
-    /// The subscription that must be reopened first, and when.
-    fn closed_topic(&self) -> Option<(Option<Instant>, Topic)> {
-        let closed = self.subscriptions.iter().filter(|one| !one.is_open);
-        let first = closed.min_by_key(|one| one.retries.due)?;
-        Some((first.retries.due, first.topic))
+        self.topics.closed().is_none() && self.units.closed().is_none()
     }
 
     fn check_subscription_limit(&self) -> Result<(), Error> {
-        if self.subscriptions.len() + self.units.count() >= SUBSCRIPTIONS_MAX {
+        if self.topics.all.len() + self.units.count() >= SUBSCRIPTIONS_MAX {
             return Err(Error::TooManySubscriptions {
                 max: SUBSCRIPTIONS_MAX,
             });
@@ -319,17 +266,7 @@ impl Client {
     /// Whether a subscription survives this error of its request. Without a socket, the gateway has rejected the
     /// connection, not the subscription.
     fn keeps_subscription(&self, error: &Error) -> bool {
-        error.is_retryable() || self.socket.is_none()
-    }
-
-    fn subscription(&mut self, topic: Topic) -> Option<&mut Subscription> {
-        let mut all = self.subscriptions.iter_mut();
-        all.find(|subscription| subscription.topic == topic)
-    }
-
-    fn remove_subscription(&mut self, topic: Topic) {
-        self.subscriptions.retain(|other| other.topic != topic);
-        self.updates.retain(|update| update.topic != topic);
+        error.is_retryable() || !self.connection.is_open()
     }
 
     fn new_id(&mut self) -> u64 {
@@ -339,55 +276,47 @@ impl Client {
 
     async fn request<T: DeserializeOwned>(&mut self, request: Request<'_>) -> Result<T, Error> {
         let id = self.new_id();
-        let purpose = match request.is_mutation() {
-            true => Purpose::Command,
-            false => Purpose::Query,
+        let kind = match request.is_mutation() {
+            true => Kind::Command,
+            false => Kind::Query,
         };
-        let reply = self
-            .send_with_retries(id, request.write(id), purpose)
-            .await?;
+        let reply = self.send(id, request.write(id), kind).await?;
         serde_json::from_str(&reply).map_err(|_| Error::Nonsense)
     }
 
-    async fn ping(&mut self) -> Result<(), Error> {
-        let pong: Value = self.request(Request::Ping).await?;
-        self.authenticator.on_pong(&pong);
-        Ok(())
-    }
-
-    async fn open(&mut self, topic: Topic, purpose: Purpose) -> Result<(), Error> {
+    async fn open(&mut self, topic: Topic, kind: Kind) -> Result<(), Error> {
         loop {
             let id = self.new_id();
-            let Some(subscription) = self.subscription(topic) else {
+            let Some(subscription) = self.topics.find(topic) else {
                 return Ok(());
             };
             let text = subscription.subscribe_request(id);
-            let reply = match self.send_with_retries(id, text, purpose).await {
+            let reply = match self.send(id, text, kind.clone()).await {
                 Ok(reply) => reply,
-                Err(error) if purpose.is_postponed_by(&error) => {
-                    let (pause, deadline) = (self.pause_after(&error), self.deadline);
+                Err(error) if is_postponed(&kind, &error) => {
                     let is_late = self
-                        .subscription(topic)
-                        .is_some_and(|one| one.retries.postpone(pause, deadline));
+                        .topics
+                        .find(topic)
+                        .is_some_and(|one| one.retries.postpone(&error, self.deadline));
                     return if is_late { Err(error) } else { Ok(()) };
                 }
                 Err(error) if self.keeps_subscription(&error) => return Err(error),
                 Err(error) => {
                     // The gateway may have rejected the cursor. Try again without it, to get a snapshot.
-                    let subscription = self.subscription(topic);
+                    let subscription = self.topics.find(topic);
                     if subscription.is_some_and(Subscription::clear_cursor) {
                         continue;
                     }
-                    self.remove_subscription(topic);
+                    self.topics.remove(topic);
                     return Err(error);
                 }
             };
             if let Topic::Queue(_) = topic {
                 let place: Place = serde_json::from_str(&reply).map_err(|_| Error::Nonsense)?;
-                if let Some(subscription) = self.subscription(topic) {
+                if let Some(subscription) = self.topics.find(topic) {
                     subscription.on_response(Some(id), None);
                 }
-                self.updates.push_back(Update {
+                self.topics.updates.push_back(Update {
                     topic,
                     event: Event::from_place(place),
                     cursor: None,

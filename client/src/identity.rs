@@ -192,11 +192,14 @@ impl Authenticator {
         }
     }
 
-    /// Reads the gateway's clock from the response to a ping.
-    pub(crate) fn on_pong(&mut self, pong: &Value) {
+    /// Reads the gateway's clock from the response to a ping. The response may have lain unread between two calls, so its
+    /// age is anything up to `round_trip`.
+    pub(crate) fn on_pong(&mut self, pong: &Value, round_trip: Duration) {
         if let Some(timestamp) = pong["timestamp"].as_i64() {
             let before = self.clock_offset_ms;
-            self.clock_offset_ms = timestamp.saturating_sub(local_time_ms());
+            let least = timestamp.saturating_sub(local_time_ms());
+            let age_max = round_trip.as_millis().try_into().unwrap_or(i64::MAX);
+            self.clock_offset_ms = before.clamp(least, least.saturating_add(age_max));
             // Rescheduling after every ping would postpone the renewal again and again.
             if u128::from(before.abs_diff(self.clock_offset_ms)) > RENEWAL_PAUSE_MIN.as_millis() {
                 self.schedule();
@@ -272,4 +275,19 @@ fn decode_base64url(text: &str) -> Option<Vec<u8>> {
         }
     }
     Some(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pong_that_was_read_late_does_not_set_the_clock_back() {
+        let mut authenticator = Authenticator::new(Identity::trusted(Uuid::nil()));
+        let pong = json!({"timestamp": local_time_ms() - 3_600_000});
+        authenticator.on_pong(&pong, Duration::from_secs(7_200));
+        assert_eq!(authenticator.clock_offset_ms, 0);
+        authenticator.on_pong(&pong, Duration::ZERO);
+        assert!(authenticator.clock_offset_ms < 0);
+    }
 }

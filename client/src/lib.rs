@@ -62,9 +62,8 @@
 mod backoff;
 mod client;
 mod code;
-mod doubt;
+mod engine;
 mod error;
-mod failover;
 mod find;
 #[path = "../../sdk/src/finite.rs"]
 mod finite;

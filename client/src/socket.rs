@@ -21,7 +21,7 @@ use crate::tls::{self, Roots};
 
 /// The WebSocket subprotocol, which includes the protocol version.
 pub const SUBPROTOCOL: &str = "grid.v1.json";
-const BUFFER_BYTES: usize = 4 << 10;
+pub(crate) const BUFFER_BYTES: usize = 4 << 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection failure. A new connection may succeed.
@@ -118,7 +118,7 @@ impl Socket {
         Self::connect(authority, tls, Credentials::User { id: user, roles }).await
     }
 
-    pub(crate) async fn connect(
+    async fn connect(
         authority: &str,
         tls: Option<&Roots>,
         credentials: Credentials<'_>,

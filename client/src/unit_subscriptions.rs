@@ -150,8 +150,8 @@ impl UnitSubscriptions {
         subscription.is_some_and(|one| one.delivered.take().is_some())
     }
 
-    /// Queues the message's update. Returns the ID of the subscribe request that the message answers, if any.
-    pub(crate) fn handle_message(&mut self, text: &str) -> Option<u64> {
+    /// Queues the message's update. Returns `None` if it has none for an open subscription.
+    pub(crate) fn handle_message(&mut self, text: &str) -> Option<()> {
         let message: Message = serde_json::from_str(text).ok()?;
         let subscription = self.all.iter_mut().find(|one| match message.id {
             Some(_) => one.request_id == message.id,
@@ -173,7 +173,7 @@ impl UnitSubscriptions {
                 let data = exact_value(&data).ok()?;
                 UnitUpdate::Event { entity, name, data }
             }
-            _ => return message.id,
+            _ => return None,
         };
         let epoch = subscription.epoch.clone();
         let position = message.cursor.map(|cursor| Position { cursor, epoch });
@@ -182,7 +182,7 @@ impl UnitSubscriptions {
         } else {
             self.discard_updates();
         }
-        message.id
+        Some(())
     }
 
     /// Takes the next update from the queue, and advances its subscription's cursor.

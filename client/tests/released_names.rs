@@ -6,7 +6,7 @@ use spacegrid_client::{
     Request, SUBPROTOCOL, SectionCounts, SectionSnapshot, Socket, SocketError, Ticket, Topic,
     Update, Uuid, read,
 };
-use spacegrid_client::{Event, Place, Sale, Snapshot};
+use spacegrid_client::{Event, Place, Sale, SharedClient, Snapshot};
 
 #[test]
 fn events_match_by_their_released_type_names() {
@@ -22,4 +22,17 @@ fn events_match_by_their_released_type_names() {
         event(r#"{"type":"snapshot","data":{"name":"Gala","sections":[]}}"#),
         Event::Snapshot(Snapshot::Sale(Sale { name, .. })) if name == "Gala"
     ));
+}
+
+#[test]
+fn clients_and_their_calls_can_move_between_threads() {
+    fn is_shareable<T: Send + Sync + Unpin>() {}
+    is_shareable::<(Client, SharedClient)>();
+    let _ = |mut client: Client, shared: SharedClient| {
+        tokio::spawn(async move {
+            shared.call::<()>("transfer", &()).await?;
+            client.call::<()>("transfer", &()).await?;
+            client.next_any_update().await
+        })
+    };
 }

@@ -4,7 +4,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use super::{Client, Purpose, is_due};
+use super::{Client, is_due, is_postponed};
+use crate::engine::Kind;
 use crate::error::Error;
 use crate::find::{Find, Found};
 use crate::finite;
@@ -86,9 +87,7 @@ impl Client {
         let data = serde_json::to_string(call).map_err(|_| Error::Nonsense)?;
         let request = Request::Call { name, data: &data };
         let id = self.new_id();
-        let reply = self
-            .send_with_retries(id, request.write(id), Purpose::Query)
-            .await?;
+        let reply = self.send(id, request.write(id), Kind::Query).await?;
         serde_json::from_str(&reply).map_err(|_| Error::Nonsense)
     }
 
@@ -97,7 +96,7 @@ impl Client {
         self.units.remove(entity);
         self.check_subscription_limit()?;
         self.units.add(entity);
-        let opened = self.open_unit(entity, Purpose::Query).await;
+        let opened = self.open_unit(entity, Kind::Query).await;
         if opened.is_err() {
             self.units.remove(entity);
         }
@@ -109,9 +108,7 @@ impl Client {
         self.units.remove(entity);
         let id = self.new_id();
         let request = json!({"type": "unsubscribe", "id": id, "topic": "unit", "entity": entity});
-        let reply = self
-            .send_with_retries(id, request.to_string(), Purpose::Query)
-            .await;
+        let reply = self.send(id, request.to_string(), Kind::Query).await;
         reply.map(drop)
     }
 
@@ -122,9 +119,7 @@ impl Client {
                 return Ok(update);
             }
             match self.units.closed() {
-                Some((at, entity)) if is_due(at) => {
-                    self.open_unit(&entity, Purpose::Resume).await?
-                }
+                Some((at, entity)) if is_due(at) => self.open_unit(&entity, Kind::Resume).await?,
                 closed => self.listen(closed.and_then(|(at, _)| at)).await?,
             }
         }
@@ -133,16 +128,16 @@ impl Client {
     /// Waits for the next update of either kind of subscription. This method is cancel safe.
     pub async fn next_any_update(&mut self) -> Result<AnyUpdate, Error> {
         loop {
-            if let Some(update) = self.take_update() {
+            if let Some(update) = self.topics.take_update() {
                 return Ok(AnyUpdate::BuiltIn(update));
             }
             if let Some(update) = self.units.take_update() {
                 return Ok(AnyUpdate::Unit(update));
             }
-            match (self.closed_topic(), self.units.closed()) {
-                (Some((at, topic)), _) if is_due(at) => self.open(topic, Purpose::Resume).await?,
+            match (self.topics.closed(), self.units.closed()) {
+                (Some((at, topic)), _) if is_due(at) => self.open(topic, Kind::Resume).await?,
                 (_, Some((at, entity))) if is_due(at) => {
-                    self.open_unit(&entity, Purpose::Resume).await?
+                    self.open_unit(&entity, Kind::Resume).await?
                 }
                 (topic, unit) => {
                     let times = [topic.and_then(|(at, _)| at), unit.and_then(|(at, _)| at)];
@@ -152,20 +147,19 @@ impl Client {
         }
     }
 
-    async fn open_unit(&mut self, entity: &str, purpose: Purpose) -> Result<(), Error> {
+    async fn open_unit(&mut self, entity: &str, kind: Kind) -> Result<(), Error> {
         loop {
             let id = self.new_id();
             let Some(text) = self.units.subscribe_request(entity, id) else {
                 return Ok(());
             };
-            match self.send_with_retries(id, text, purpose).await {
+            match self.send(id, text, kind.clone()).await {
                 Ok(_) => return Ok(()),
-                Err(error) if purpose.is_postponed_by(&error) => {
-                    let (pause, deadline) = (self.pause_after(&error), self.deadline);
+                Err(error) if is_postponed(&kind, &error) => {
                     let is_late = self
                         .units
                         .retries(entity)
-                        .is_some_and(|retries| retries.postpone(pause, deadline));
+                        .is_some_and(|retries| retries.postpone(&error, self.deadline));
                     return if is_late { Err(error) } else { Ok(()) };
                 }
                 Err(error) if self.keeps_subscription(&error) => return Err(error),

@@ -1,36 +1,28 @@
 //! A client that many tasks use at once.
-//!
-//! Each caller runs its own retry loop, and passes single attempts to the task in [`connection`]. That task owns the
-//! socket, and repeats nothing: when the connection is lost, it fails the attempts and closes the watches' queues.
 
-mod call;
-mod connection;
-mod session;
+mod task;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use self::call::{Attempt, Call, Failure, MESSAGE_BYTES_MAX, QUEUED_CALLS_MAX};
-pub(crate) use self::call::{Kind, WatchMessage};
-use crate::backoff::Backoff;
 use crate::code::Code;
-use crate::doubt::Doubt;
+use crate::engine::{
+    self, Attempt, Call, Connection, DEADLINE_DEFAULT, Kind, MESSAGE_BYTES_MAX, Mode,
+    QUEUED_CALLS_MAX,
+};
 use crate::error::Error;
 use crate::finite;
 use crate::gateways::Gateways;
 use crate::identity::Identity;
-use crate::message::Quoted;
-use crate::socket::SocketError;
+use crate::message::{Quoted, Request};
 
-const DEADLINE_DEFAULT: Duration = Duration::from_secs(30);
 /// Retries must end before the grid forgets their idempotency key, after ten minutes.
 const DEADLINE_MAX: Duration = Duration::from_secs(8 * 60);
 
@@ -63,12 +55,8 @@ impl SharedClient {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(|error| Error::unreachable(&error))?;
         let (attempts, receiver) = mpsc::channel(QUEUED_CALLS_MAX);
-        tokio::spawn(connection::run(
-            gateways,
-            usize::from(random[0]),
-            identity,
-            receiver,
-        ));
+        let connection = Connection::new(gateways, random[0].into(), identity, Mode::Shared);
+        tokio::spawn(task::run(connection, receiver));
         let client = Self {
             attempts,
             seed: u128::from_le_bytes(random),
@@ -77,11 +65,7 @@ impl SharedClient {
         };
         let id = client.new_id();
         client
-            .send(
-                id,
-                json!({"type": "ping", "id": id}).to_string(),
-                Kind::Query,
-            )
+            .send(id, Request::Ping.write(id), Kind::Query)
             .await?;
         Ok(client)
     }
@@ -132,81 +116,8 @@ impl SharedClient {
             );
             return Err(Error::local(Code::MessageTooLarge, message, Value::Null));
         }
-        // A take that is resent just before its wait ends waits once more.
-        let until = Instant::now() + self.deadline + kind.wait() * 2;
-        let call = Arc::new(Call {
-            id,
-            text,
-            kind,
-            is_claimed: AtomicBool::new(false),
-        });
-        let mut doubt = Doubt::default();
-        let mut last_error = Error::Unreachable(SocketError::TimedOut);
-        let retrying = self.retry(&call, &mut doubt, &mut last_error);
-        let outcome = timeout_at(until, retrying).await;
-        match outcome {
-            Ok(Some(reply)) => return Ok(reply),
-            Ok(None) => {}
-            Err(_) if call.claim() => {}
-            Err(_) => doubt.raise(),
-        }
-        match call.kind.is_mutation() {
-            true => Err(doubt.resolve(last_error)),
-            false => Err(last_error),
-        }
-    }
-
-    /// Returns `None` when `last_error` is final.
-    async fn retry(
-        &self,
-        call: &Arc<Call>,
-        doubt: &mut Doubt,
-        last_error: &mut Error,
-    ) -> Option<String> {
-        let mut backoff = Backoff::default();
-        loop {
-            let (reply, response) = oneshot::channel();
-            let attempt = Attempt {
-                call: Arc::clone(call),
-                reply,
-            };
-            if self.attempts.send(attempt).await.is_err() {
-                *last_error =
-                    Error::unreachable(&"the client's runtime has shut down: connect again");
-                return None;
-            }
-            let failure = match response.await {
-                Ok(Ok(reply)) => return Some(reply),
-                Ok(Err(failure)) => failure,
-                Err(_) => Failure::Disconnected(Error::Unreachable(SocketError::Closed)),
-            };
-            let was_sent = call.is_claimed.swap(false, Ordering::SeqCst);
-            match failure {
-                Failure::Misconfigured(error) => {
-                    *last_error = error;
-                    return None;
-                }
-                // The connection's task pauses before it reconnects.
-                Failure::Disconnected(error) => {
-                    if was_sent {
-                        doubt.raise();
-                    }
-                    *last_error = error;
-                }
-                Failure::Rejected(error, retry_after) => {
-                    match (error.code(), &error) {
-                        (Some(code), Error::Refused { detail, .. }) => doubt.observe(code, detail),
-                        // The response was unreadable.
-                        _ => doubt.raise(),
-                    }
-                    *last_error = error;
-                    if !last_error.is_retryable() {
-                        return None;
-                    }
-                    sleep(retry_after.unwrap_or_else(|| backoff.next_delay())).await;
-                }
-            }
-        }
+        let call = Call::new(id, text, kind);
+        engine::send(self.attempts.clone(), call, self.deadline).await
     }
 }
 

@@ -13,8 +13,9 @@ use tokio::time::Instant;
 use super::replies::{BatchResult, Entry, Incremented, Page, Written};
 use super::requests::{Batch, Fields, Filter, Options, Query, Take, millis};
 use super::watch::{LiveCopy, Watch};
+use crate::engine::Kind;
 use crate::error::Error;
-use crate::shared::{Kind, SharedClient};
+use crate::shared::SharedClient;
 
 /// A longer wait is split into several requests. This also bounds how long a cancelled take waits at the gateway.
 const WAIT_MAX: Duration = Duration::from_secs(20);

@@ -13,8 +13,9 @@ use tokio::task::JoinHandle;
 use super::replies::Entry;
 use super::requests::Fields;
 use crate::code::Code;
+use crate::engine::{Kind, WatchMessage};
 use crate::error::Error;
-use crate::shared::{Kind, SharedClient, WatchMessage, decode};
+use crate::shared::{SharedClient, decode};
 
 /// Unread messages of one watch, each below 200 KiB. A watch that falls further behind resumes from its cursor.
 const QUEUED_MESSAGES_MAX: usize = 1_024;

@@ -12,9 +12,9 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use super::call::{Attempt, Failure, Kind, MESSAGE_BYTES_MAX, QUEUED_CALLS_MAX, WatchMessage};
+use super::connection::Mode;
 use crate::code::Code;
 use crate::error::Error;
-use crate::failover::{PING_AFTER_S, PONG_TIMEOUT_S, should_leave};
 use crate::identity::Authenticator;
 use crate::message::{Incoming, Request, read};
 use crate::socket::SocketError;
@@ -27,17 +27,22 @@ const MESSAGES_IN_FLIGHT_MAX: usize = 48;
 /// A gateway admits 2,000 messages a second. Near that rate, calls wait and form larger batches.
 const MESSAGE_INTERVAL: Duration = Duration::from_micros(520);
 const BURST: Duration = Duration::from_millis(20);
+/// With another gateway to go to: the seconds of silence before a ping, and after it before the client leaves.
+const PING_AFTER_S: u32 = 2;
+const PONG_TIMEOUT_S: u32 = 3;
+/// A single address may be a load balancer, so it is worth a new connection too, but at most this often.
+const SAME_ADDRESS_PAUSE: Duration = Duration::from_secs(10);
 /// With a single gateway: seconds of silence before a ping while no call is unanswered, and after a ping before reconnecting.
 const IDLE_TICKS_MAX: u32 = 15;
 const PONG_TICKS_MAX: u32 = 6;
-/// Callers count their IDs from 0, and the session from here.
+/// The session counts its own IDs from here, above those of all callers.
 const PING_ID: u64 = 1 << 52;
 
 const READS: usize = 0;
 const WRITES: usize = 1;
 const SINGLES: usize = 2;
 
-pub(super) struct Session {
+pub(crate) struct Session {
     pub(super) outbox: VecDeque<Utf8Bytes>,
     pub(super) has_succeeded: bool,
     /// The pause that the gateway's `goodbye` has requested.
@@ -55,6 +60,9 @@ pub(super) struct Session {
     silent_ticks: u32,
     /// The value of `silent_ticks` at the last ping, if the gateway has been silent since.
     pinged_at: Option<u32>,
+    /// When the oldest unanswered ping with [`PING_ID`] was sent.
+    ping_sent_at: Option<Instant>,
+    mode: Mode,
     can_fail_over: bool,
     opened_at: Instant,
     /// The ID of the unanswered ping that follows `unavailable`.
@@ -62,7 +70,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(can_fail_over: bool) -> Self {
+    pub(super) fn new(mode: Mode, can_fail_over: bool) -> Self {
         Self {
             // The response has the gateway's clock, by which the token is renewed.
             outbox: VecDeque::from([Request::Ping.write(PING_ID).into()]),
@@ -77,6 +85,8 @@ impl Session {
             paced_until: Instant::now(),
             silent_ticks: 0,
             pinged_at: None,
+            ping_sent_at: Some(Instant::now()),
+            mode,
             can_fail_over,
             opened_at: Instant::now(),
             check_id: None,
@@ -92,11 +102,16 @@ impl Session {
         self.queues.iter().map(VecDeque::len).sum()
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         self.queued() < QUEUED_CALLS_MAX
     }
 
-    pub(super) fn enqueue(&mut self, attempt: Attempt) {
+    /// Whether a ping is about to decide if the client leaves this gateway.
+    pub(crate) fn may_leave(&self) -> bool {
+        self.check_id.is_some()
+    }
+
+    pub(crate) fn enqueue(&mut self, attempt: Attempt) {
         let queue = match &attempt.call.kind {
             Kind::Read => READS,
             Kind::Write => WRITES,
@@ -111,10 +126,10 @@ impl Session {
     }
 
     /// Moves calls to the outbox. If the message rate holds some back, returns the time to call again.
-    pub(super) fn flush(&mut self) -> Option<Instant> {
+    pub(crate) fn flush(&mut self) -> Option<Instant> {
         while self.queued() > 0 && self.in_flight.len() < MESSAGES_IN_FLIGHT_MAX {
             let now = Instant::now();
-            if now + BURST < self.paced_until {
+            if self.mode == Mode::Shared && now + BURST < self.paced_until {
                 return Some(self.paced_until - BURST);
             }
             let attempts = self.next_batch();
@@ -169,13 +184,16 @@ impl Session {
     pub(super) fn receive(
         &mut self,
         message: &Utf8Bytes,
+        incoming: &Incoming<'_>,
         authenticator: &mut Authenticator,
     ) -> Result<(), SocketError> {
         (self.silent_ticks, self.pinged_at) = (0, None);
-        let incoming = read(message);
-        match &incoming {
+        match incoming {
             Incoming::Reply { id: PING_ID, data } => {
-                authenticator.on_pong(&serde_json::from_str::<Value>(data).unwrap_or_default());
+                if let Some(sent_at) = self.ping_sent_at.take() {
+                    let pong = serde_json::from_str(data).unwrap_or_default();
+                    authenticator.on_pong(&pong, sent_at.elapsed());
+                }
             }
             Incoming::Reply { id, data } if self.check_id == Some(*id) => {
                 self.check_id = None;
@@ -187,18 +205,19 @@ impl Session {
             Incoming::Refused { id, .. } if self.check_id == Some(*id) => self.check_id = None,
             Incoming::Reply { id, .. } => {
                 authenticator.on_response(*id, Ok(()));
-                return self.on_response(*id, &incoming);
+                return self.on_response(*id, incoming);
             }
             Incoming::Refused { id, code, .. } => {
                 authenticator.on_response(*id, Err(*code));
-                return self.on_response(*id, &incoming);
+                return self.on_response(*id, incoming);
             }
             Incoming::Goodbye { retry_after } => {
                 authenticator.on_goodbye(message);
                 self.retry_after = Some(*retry_after);
                 return Err(SocketError::Closed);
             }
-            Incoming::Told { .. } | Incoming::Other => self.on_watch_message(message),
+            Incoming::Told { id, .. } => self.on_subscribed(*id),
+            Incoming::Other => self.on_topic_message(message),
         }
         Ok(())
     }
@@ -256,10 +275,13 @@ impl Session {
                 let error = Error::Refused {
                     code: *code,
                     message: text.message(),
-                    detail: text.detail_with_code(),
+                    detail: match self.mode {
+                        Mode::Exclusive => text.detail(),
+                        Mode::Shared => text.detail_with_code(),
+                    },
                     retry_after: *retry_after,
                 };
-                Err(Failure::Rejected(error, *retry_after))
+                Err(Failure::Rejected(error, Some(text.code.to_owned())))
             }
             _ => Err(Failure::Rejected(Error::Nonsense, None)),
         };
@@ -284,17 +306,27 @@ impl Session {
         }
     }
 
-    fn on_watch_message(&mut self, message: &Utf8Bytes) {
+    /// Except for spaces and waiting rooms, a subscribe request gets no reply: the topic's first message carries its ID.
+    fn on_subscribed(&mut self, id: Option<u64>) {
+        let Some(id) = id else { return };
+        for attempt in self.in_flight.remove(&id).unwrap_or_default() {
+            self.finish(attempt, &Incoming::Reply { id, data: "null" });
+        }
+    }
+
+    fn on_topic_message(&mut self, message: &Utf8Bytes) {
         #[derive(Deserialize)]
         struct Header<'a> {
             #[serde(rename = "type")]
             kind: &'a str,
+            id: Option<u64>,
             topic_id: Uuid,
         }
         // Unknown messages are ignored, for compatibility with newer gateways.
-        let Ok(Header { kind, topic_id }) = serde_json::from_str(message) else {
+        let Ok(Header { kind, id, topic_id }) = serde_json::from_str(message) else {
             return;
         };
+        self.on_subscribed(id);
         let Some(queue) = self.watches.get(&topic_id) else {
             return;
         };
@@ -341,6 +373,7 @@ impl Session {
             }
             None if self.silent_ticks >= ticks_max => {
                 self.pinged_at = Some(self.silent_ticks);
+                self.ping_sent_at.get_or_insert_with(Instant::now);
                 self.outbox.push_back(Request::Ping.write(PING_ID).into());
             }
             _ => {}
@@ -349,10 +382,17 @@ impl Session {
     }
 }
 
+/// Decides by the reply to the ping that follows `unavailable`. A lost partition is no reason to leave, since it is lost at every
+/// gateway. An older gateway does not say whether it is cut off.
+fn should_leave(pong: &Value, has_others: bool, connected_for: Duration) -> bool {
+    match pong["cut_off"].as_bool() {
+        Some(is_cut_off) => is_cut_off && (has_others || connected_for > SAME_ADDRESS_PAUSE),
+        None => has_others,
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use tokio::sync::{mpsc, oneshot};
 
     use super::super::call::Call;
@@ -362,21 +402,15 @@ mod tests {
     type Response = oneshot::Receiver<Result<String, Failure>>;
 
     fn session() -> Session {
-        let mut session = Session::new(true);
+        let mut session = Session::new(Mode::Shared, true);
         session.outbox.clear();
         session
     }
 
     fn enqueue(session: &mut Session, id: u64, kind: Kind, padding: usize) -> Response {
         let text = json!({"id": id, "data": "é".repeat(padding)}).to_string();
-        let call = Arc::new(Call {
-            id,
-            text,
-            kind,
-            is_claimed: false.into(),
-        });
-        let (reply, response) = oneshot::channel();
-        session.enqueue(Attempt { call, reply });
+        let (attempt, response) = Attempt::new(Call::new(id, text, kind));
+        session.enqueue(attempt);
         response
     }
 
@@ -390,8 +424,9 @@ mod tests {
 
     fn receive(session: &mut Session, message: &Value) {
         let mut authenticator = Authenticator::new(Identity::trusted(Uuid::nil()));
+        let text = Utf8Bytes::from(message.to_string());
         session
-            .receive(&message.to_string().into(), &mut authenticator)
+            .receive(&text, &read(&text), &mut authenticator)
             .unwrap();
     }
 
@@ -445,6 +480,26 @@ mod tests {
             sent(&mut session)[0]["data"],
             json!({"space": "jobs", "key": "a", "version": 5})
         );
+    }
+
+    #[test]
+    fn a_topics_first_message_answers_its_request_even_a_cancelled_one() {
+        let mut session = session();
+        for field in ["auction_id", "topic_id"] {
+            drop(enqueue(&mut session, 0, Kind::Resume, 0));
+            let [cancelled, mut awaited] =
+                [1, 2].map(|id| enqueue(&mut session, id, Kind::Resume, 0));
+            assert_eq!(sent(&mut session).len(), 2);
+            drop(cancelled);
+            for id in [1, 2] {
+                receive(
+                    &mut session,
+                    &json!({"type": "snapshot", "id": id, field: Uuid::nil()}),
+                );
+            }
+            assert!(awaited.try_recv().unwrap().is_ok());
+            assert!(session.in_flight.is_empty());
+        }
     }
 
     #[test]

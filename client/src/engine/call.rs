@@ -1,4 +1,4 @@
-//! The messages between callers and the connection's task.
+//! The messages between callers and the connection.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,14 +9,15 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use crate::error::Error;
+use crate::socket::SocketError;
 
 /// Fits a value of 64 KiB with its call. A gateway closes the connection above 66 KiB.
-pub(super) const MESSAGE_BYTES_MAX: usize = 65 << 10;
+pub(crate) const MESSAGE_BYTES_MAX: usize = 65 << 10;
 /// Further callers wait for room, until their deadline.
-pub(super) const QUEUED_CALLS_MAX: usize = 1_024;
+pub(crate) const QUEUED_CALLS_MAX: usize = 1_024;
 
 /// Decides how a call is sent.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Kind {
     /// Batched apart from writes, so that it does not wait for their commit.
     Read,
@@ -29,12 +30,14 @@ pub(crate) enum Kind {
     /// Sent alone, as are the following kinds.
     Query,
     Command,
+    /// Reopens a topic. A rejection is returned at once, so that retries do not hold up the updates of other topics.
+    Resume,
     /// The topic ID, and the queue for its messages.
     Subscribe(Uuid, mpsc::Sender<WatchMessage>),
 }
 
 impl Kind {
-    pub(super) fn is_mutation(&self) -> bool {
+    pub(crate) fn is_mutation(&self) -> bool {
         matches!(self, Self::Write | Self::Take { .. } | Self::Command)
     }
 
@@ -55,7 +58,7 @@ pub(crate) enum WatchMessage {
 }
 
 #[derive(Debug)]
-pub(super) struct Call {
+pub(crate) struct Call {
     pub(super) id: u64,
     pub(super) text: String,
     pub(super) kind: Kind,
@@ -63,6 +66,15 @@ pub(super) struct Call {
 }
 
 impl Call {
+    pub(crate) fn new(id: u64, text: String, kind: Kind) -> Arc<Self> {
+        Arc::new(Self {
+            id,
+            text,
+            kind,
+            is_claimed: AtomicBool::new(false),
+        })
+    }
+
     /// The connection claims an attempt to send it, and the caller to withdraw it. Only the first succeeds, so a caller
     /// knows at its deadline whether the attempt may have run.
     pub(super) fn claim(&self) -> bool {
@@ -72,16 +84,29 @@ impl Call {
 
 /// Dropping it reports a lost connection to the caller.
 #[derive(Debug)]
-pub(super) struct Attempt {
+pub(crate) struct Attempt {
     pub(super) call: Arc<Call>,
-    pub(super) reply: oneshot::Sender<Result<String, Failure>>,
+    pub(crate) reply: oneshot::Sender<Result<String, Failure>>,
+}
+
+impl Attempt {
+    pub(crate) fn new(call: Arc<Call>) -> (Self, oneshot::Receiver<Result<String, Failure>>) {
+        let (reply, response) = oneshot::channel();
+        (Self { call, reply }, response)
+    }
 }
 
 #[derive(Debug)]
-pub(super) enum Failure {
-    /// The gateway's response, and the pause that it requests.
-    Rejected(Error, Option<Duration>),
+pub(crate) enum Failure {
+    /// The gateway's response, and its error code if it was readable.
+    Rejected(Error, Option<String>),
     Disconnected(Error),
-    /// Every gateway has rejected the token, or has an invalid certificate.
-    Misconfigured(Error),
+    /// Every gateway has rejected the token or has an invalid certificate, or the background task has ended.
+    Permanent(Error),
+}
+
+impl From<SocketError> for Failure {
+    fn from(cause: SocketError) -> Self {
+        Self::Disconnected(Error::Unreachable(cause))
+    }
 }

@@ -1,0 +1,85 @@
+//! The background task that drives a shared client's connection.
+
+use std::sync::Arc;
+
+use tokio::sync::mpsc::{Receiver, Sender};
+
+use crate::engine::{Attempt, Call, Connection, Driver, Failure};
+use crate::error::Error;
+use crate::socket::SocketError;
+
+impl Driver for Sender<Attempt> {
+    async fn attempt(&mut self, call: Arc<Call>) -> Result<String, Failure> {
+        let (attempt, response) = Attempt::new(call);
+        if self.send(attempt).await.is_err() {
+            let error = Error::unreachable(&"the client's runtime has shut down: connect again");
+            return Err(Failure::Permanent(error));
+        }
+        response.await.map_err(|_| SocketError::Closed)?
+    }
+}
+
+/// Connects whenever a call needs it. Ends when the last client is dropped.
+pub(super) async fn run(mut connection: Connection, mut attempts: Receiver<Attempt>) {
+    let mut permanent_failures = 0;
+    while let Some(first) = attempts.recv().await {
+        match connection.connect().await {
+            Ok(()) => {
+                permanent_failures = 0;
+                connection.enqueue(first);
+                serve(&mut connection, &mut attempts).await;
+            }
+            Err(error) => {
+                permanent_failures = if error.is_permanent() {
+                    permanent_failures + 1
+                } else {
+                    0
+                };
+                let mut waiting = vec![first];
+                waiting.extend(std::iter::from_fn(|| attempts.try_recv().ok()));
+                for attempt in waiting {
+                    let failure = match permanent_failures < connection.gateways.count() {
+                        true => Failure::Disconnected(copy(&error)),
+                        false => Failure::Permanent(copy(&error)),
+                    };
+                    // The caller may have given up.
+                    let _ = attempt.reply.send(Err(failure));
+                }
+            }
+        }
+    }
+}
+
+fn copy(error: &Error) -> Error {
+    match error {
+        Error::Refused {
+            code,
+            message,
+            detail,
+            ..
+        } => Error::local(*code, message.clone(), detail.clone()),
+        Error::Unreachable(cause) => Error::unreachable(cause),
+        other => Error::unreachable(other),
+    }
+}
+
+/// Returns when the socket is lost, or the last client is dropped.
+async fn serve(connection: &mut Connection, attempts: &mut Receiver<Attempt>) {
+    while let Some(session) = connection.session() {
+        // Sending makes room.
+        session.flush();
+        let has_room = session.has_room();
+        tokio::select! {
+            _ = connection.step(|_, _| {}) => {}
+            attempt = attempts.recv(), if has_room => {
+                let (Some(attempt), Some(session)) = (attempt, connection.session()) else { return };
+                session.enqueue(attempt);
+                // The other callers that are ready to run join the batch.
+                tokio::task::yield_now().await;
+                while session.has_room() && let Ok(attempt) = attempts.try_recv() {
+                    session.enqueue(attempt);
+                }
+            }
+        }
+    }
+}
