@@ -43,7 +43,6 @@ pub(crate) fn calls() -> Vec<Call> {
 /// Look up the recipient behind an email address or a user ID, before sending a gift.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "AskWhom")]
 struct RecipientQuery {
     /// An email address.
     mail: Option<String>,
@@ -53,7 +52,6 @@ struct RecipientQuery {
 
 /// The recipient that was looked up.
 #[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "Whom")]
 struct Recipient {
     /// For an email address, whether it has an account. For a user ID, whether it has a name, an order or a wallet.
     is_known: bool,

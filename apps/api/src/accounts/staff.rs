@@ -37,7 +37,7 @@ pub(super) struct StaffMember {
 
 /// The accounts that have roles.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(super) struct Staff {
+pub(super) struct StaffList {
     /// Sorted by email address.
     staff: Vec<StaffMember>,
 }
@@ -65,7 +65,7 @@ async fn member(grid: &AppGrid, user: UserId) -> Result<Option<StaffMember>, Fai
     }))
 }
 
-pub(super) async fn list(context: CallContext<'_>, (): (), (): ()) -> Result<Staff, Failure> {
+pub(super) async fn list(context: CallContext<'_>, (): (), (): ()) -> Result<StaffList, Failure> {
     let grid = context.grid();
     let listed = store::handle(grid, STAFF_ID).await?.listed;
     let members = stream::iter(listed).map(|user| member(grid, user));
@@ -73,7 +73,7 @@ pub(super) async fn list(context: CallContext<'_>, (): (), (): ()) -> Result<Sta
     let mut staff: Vec<_> = members.into_iter().flatten().collect();
     staff.retain(|one| !one.roles.is_empty());
     staff.sort_by(|one, other| one.mail.cmp(&other.mail));
-    Ok(Staff { staff })
+    Ok(StaffList { staff })
 }
 
 pub(super) async fn set_roles(

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use grid_core::Timestamp;
 
 use super::index::{DeskIndex, MemberLoad};
-use super::request::Why;
+use super::request::AssignmentReason;
 use super::state::{Desk, StoredRequest};
 use super::work::{DeskWriter, RETRY_DELAY_MS};
 use crate::ids::UserId;
@@ -158,7 +158,7 @@ impl DeskWriter<'_, '_> {
         stored.is_begun = false;
         stored.request.assigned_to = Some(to);
         stored.request.assigned_at = Some(self.context.now().into());
-        stored.request.why = Some(Why { load, present, by });
+        stored.request.why = Some(AssignmentReason { load, present, by });
     }
 
     /// Ensures that an open request is assigned to a present agent, if there is one.

@@ -333,7 +333,6 @@ pub enum Done {
 
 /// The caller's position in a request's conversation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "ChatStands")]
 pub struct ChatPosition {
     /// The number of the last message.
     pub last: u32,

@@ -104,7 +104,7 @@ impl RequestStatus {
 /// Why a request went to its assignee: they had the lowest load of the present agents, unless they were
 /// chosen manually.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Why {
+pub struct AssignmentReason {
     /// The assignee's load before the assignment: the sum of the weights of their open requests.
     pub load: u32,
     /// The number of agents present at the time.
@@ -140,7 +140,7 @@ pub struct DeskRequest {
     pub assigned_at: Option<Moment>,
     /// Why this assignee was chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub why: Option<Why>,
+    pub why: Option<AssignmentReason>,
     /// When it was filed.
     pub filed_at: Moment,
     /// When it was first answered.

@@ -280,7 +280,7 @@ fn a_refund_is_checked_against_the_pack_and_the_reload_sends_no_other_mail() {
     return_tickets(&mut grid, host(), &bought).expect("the host may");
     grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     pass_time(&mut grid);
-    let all = [mailed, vec![MailKind::MoneyBack]].concat();
+    let all = [mailed, vec![MailKind::RefundIssued]].concat();
     assert_eq!(kinds(&mut grid, user(1)), all);
     let orders = own_orders(&mut grid, user(1));
     assert_eq!(orders[0].refunds[0].stage, RefundStage::Sent);

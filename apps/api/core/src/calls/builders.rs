@@ -251,7 +251,7 @@ fn run_query(context: CallContext<'_>, query: DomainQuery) -> Pending<'_, Box<Ra
         let answer = match answer {
             Answer::Person(person::Answer::Person(returned)) if entity == by.user.0 => {
                 let login = context.shared.identity.profile_claims(by.user);
-                let login = login.map(|known| person::LoginSays {
+                let login = login.map(|known| person::LoginProfile {
                     name: known.name,
                     mail: known.mail,
                 });

@@ -51,7 +51,7 @@ pub static TOPIC_KINDS: &[DomainTopic] = &[
             ("wallet_posted", output::<wallet::Posted>()),
             ("payment_changed", output::<wallet::PaymentChanged>()),
             ("own_order_changed", output::<order::OrderChanged>()),
-            ("ticket_came", output::<order::TicketCame>()),
+            ("ticket_came", output::<order::TicketReceived>()),
             ("own_request_changed", output::<desk::OwnRequestChanged>()),
             (
                 "news_came",

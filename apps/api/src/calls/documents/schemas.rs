@@ -20,6 +20,21 @@ use crate::calls::{CALLS, domain_codes};
 /// Marks the generated parts of a document.
 pub(super) const MARK: &str = "x-declared";
 
+/// The released and the current name of each renamed type. Clients may still import or refer to the released one.
+pub(super) const RENAMED_TYPES: &[(&str, &str)] = &[
+    ("AskWhom", "RecipientQuery"),
+    ("ChatStands", "ChatPosition"),
+    ("InvoiceStands", "InvoiceStatus"),
+    ("LoginSays", "LoginProfile"),
+    ("NewsCame", "NotificationAdded"),
+    ("SpanFigures", "IntervalFigures"),
+    ("Staff2", "StaffList"),
+    ("TicketCame", "TicketReceived"),
+    ("WayFigures", "PaymentMethodFigures"),
+    ("Whom", "Recipient"),
+    ("Why", "AssignmentReason"),
+];
+
 /// How a topic is named in its messages.
 #[derive(Clone, Copy)]
 pub(super) enum Topic {
@@ -135,6 +150,14 @@ impl ApiSchemas {
                     assert!(is_declared(known), "{name} is described by hand too")
                 }
                 (known, None) => assert!(known.is_some(), "{name} is not described"),
+            }
+        }
+        for &(released, current) in RENAMED_TYPES {
+            assert!(self.schemas.contains_key(current), "{current} is gone");
+            assert!(!self.schemas.contains_key(released), "{released} is reused");
+            if schemas.get(current).is_some() {
+                let target = format!("#/components/schemas/{current}");
+                schemas[released] = json!({"$ref": target, "deprecated": true, MARK: true});
             }
         }
         let codes = schemas["Code"]["enum"].as_array_mut().expect("codes");

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
-use super::schemas::ApiSchemas;
+use super::schemas::{ApiSchemas, RENAMED_TYPES};
 use crate::calls::{CALLS, domain_codes};
 
 /// The type that a schema describes.
@@ -79,6 +79,10 @@ pub(super) fn types(described: &ApiSchemas) -> String {
         }
         let kind = typescript(schema);
         write!(text, "\nexport type {name} = {kind};\n").expect("in memory");
+    }
+    for (released, current) in RENAMED_TYPES {
+        writeln!(text, "\n/** @deprecated Use `{current}`. */").expect("in memory");
+        writeln!(text, "export type {released} = {current};").expect("in memory");
     }
     let codes = format!("\"{}\"", domain_codes().join("\" | \""));
     write!(

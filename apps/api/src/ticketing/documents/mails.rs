@@ -85,9 +85,9 @@ pub(crate) async fn content(
     let has_tickets = matches!(
         mail.kind,
         MailKind::TicketsReady
-            | MailKind::TicketCame
+            | MailKind::TicketReceived
             | MailKind::SeatsMoved
-            | MailKind::TicketsAgain
+            | MailKind::TicketsResent
     );
     let mut files = match has_tickets && mail.seats.len() <= ATTACHED_MAX {
         true => tickets(shared, (user, language), &event, &mail.seats).await?,
@@ -164,7 +164,7 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
         (MailKind::AccountChanged, ..) => "/account".to_owned(),
         (MailKind::RequestAnswered, ..) => "/requests".to_owned(),
         (MailKind::GiftAccepted | MailKind::GiftReturned, _, None) => "/wallets".to_owned(),
-        (MailKind::HoldEnding | MailKind::HoldTakenOut, _, Some(event_id)) => {
+        (MailKind::HoldEnding | MailKind::HeldSeatsRemoved, _, Some(event_id)) => {
             format!("/event/{event_id}")
         }
         (_, Some(id), None) => page_of_lots(id, mail),

@@ -310,19 +310,19 @@ mod tests {
                 "18:45",
                 "80",
             ],
-            MailKind::TicketCame => &["seat 2", "20:00", "Arena"],
-            MailKind::SeatsMoved | MailKind::TicketsAgain => {
+            MailKind::TicketReceived => &["seat 2", "20:00", "Arena"],
+            MailKind::SeatsMoved | MailKind::TicketsResent => {
                 &["seat 2", "seat 3", "20:00", "Arena", "/orders"]
             }
-            MailKind::SeatsTakenOut | MailKind::HoldTakenOut => &["seat 3", "/event/1"],
+            MailKind::SeatsRemoved | MailKind::HeldSeatsRemoved => &["seat 3", "/event/1"],
             MailKind::PaymentFailed | MailKind::PaidTooLate => &["378.00 EUR"],
-            MailKind::MoneyBack => &["378.00 EUR", "seat 3"],
+            MailKind::RefundIssued => &["378.00 EUR", "seat 3"],
             MailKind::EventMoved => &["20:00", "Arena", "/orders"],
             MailKind::EventCancelled => &["The singer is ill."],
-            MailKind::PaymentPromised => &["378.00 EUR", "seat 3", "/orders"],
-            MailKind::MoneyArrived => &["378.00 EUR"],
-            MailKind::MoneyInWallet => &["378.00 EUR", "seat 3"],
-            MailKind::MoneyCameBack | MailKind::PaymentDisputed | MailKind::DisputeOver => {
+            MailKind::PaymentPending => &["378.00 EUR", "seat 3", "/orders"],
+            MailKind::RefundArrived => &["378.00 EUR"],
+            MailKind::RefundedToWallet => &["378.00 EUR", "seat 3"],
+            MailKind::RefundBounced | MailKind::PaymentDisputed | MailKind::DisputeClosed => {
                 &["378.00 EUR", "/orders"]
             }
             MailKind::LoginCode => &["012345", "/login#1"],
@@ -358,7 +358,7 @@ mod tests {
             | MailKind::LeadingAgain
             | MailKind::Won
             | MailKind::Lost
-            | MailKind::LotSoon
+            | MailKind::LotEnding
             | MailKind::BidDoubled
             | MailKind::ReserveMet
             | MailKind::LotAwarded
@@ -417,7 +417,7 @@ mod tests {
         assert!(final_sale.contains("cannot be returned"), "{final_sale}");
         let free = text(MailKind::TicketsReady, json!({"is_free": true}));
         assert!(!free.contains("EUR"), "{free}");
-        let partial = text(MailKind::MoneyBack, json!({"seats": []}));
+        let partial = text(MailKind::RefundIssued, json!({"seats": []}));
         assert!(!partial.contains("no longer valid"), "{partial}");
         let given = json!({"order": null, "money": null});
         let given = text(MailKind::TicketsReturned, given);
@@ -537,7 +537,7 @@ mod tests {
             rendered.expect("written").subject
         };
         assert_eq!(subject("de", MailKind::Code), "012345 is your code");
-        let arrived = MailKind::MoneyArrived;
+        let arrived = MailKind::RefundArrived;
         assert_eq!(
             subject("de", arrived),
             "Ihre Erstattung von 378.00 EUR ist angekommen",

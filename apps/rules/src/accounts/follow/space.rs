@@ -79,7 +79,7 @@ impl Follower {
             notification = Some(MailKind::Outbid);
         } else if !self.knows_end_is_near && end - LOT_REMINDER_MS <= now {
             self.knows_end_is_near = true;
-            notification = Some(MailKind::LotSoon);
+            notification = Some(MailKind::LotEnding);
         }
         let soon = (!self.knows_end_is_near).then(|| end - LOT_REMINDER_MS);
         let outbid = self.is_outbid.then_some(self.quiet_until);

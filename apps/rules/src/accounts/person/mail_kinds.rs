@@ -69,29 +69,36 @@ pub enum MailKind {
     /// An order is paid and its tickets are ready.
     TicketsReady,
     /// Another user transferred a ticket to the recipient.
-    TicketCame,
+    #[serde(rename = "ticket_came")]
+    TicketReceived,
     /// A payment was declined.
     PaymentFailed,
     /// A payment arrived after the seats were no longer available.
     PaidTooLate,
     /// A refund was issued.
-    MoneyBack,
+    #[serde(rename = "money_back")]
+    RefundIssued,
     /// An event was rescheduled or relocated.
     EventMoved,
     /// An event was cancelled.
     EventCancelled,
     /// A payment was made and is pending at the buyer's bank.
-    PaymentPromised,
+    #[serde(rename = "payment_promised")]
+    PaymentPending,
     /// A pending refund has arrived.
-    MoneyArrived,
+    #[serde(rename = "money_arrived")]
+    RefundArrived,
     /// The buyer's bank returned a refund.
-    MoneyCameBack,
+    #[serde(rename = "money_came_back")]
+    RefundBounced,
     /// Money was credited to the buyer's wallet.
-    MoneyInWallet,
+    #[serde(rename = "money_in_wallet")]
+    RefundedToWallet,
     /// A payment is disputed at the buyer's bank, so its tickets cannot be checked in.
     PaymentDisputed,
     /// The dispute ended without a chargeback, and the tickets are valid again.
-    DisputeOver,
+    #[serde(rename = "dispute_over")]
+    DisputeClosed,
     /// The code that upgrades the read-only access of an email link to full access.
     AccessCode,
     /// The code and link to register, log in or verify a new email address.
@@ -113,7 +120,8 @@ pub enum MailKind {
     /// The recipient did not win the lot.
     Lost,
     /// A lot ends soon.
-    LotSoon,
+    #[serde(rename = "lot_soon")]
+    LotEnding,
     /// A hold expires soon.
     HoldEnding,
     /// A support desk replied to a request.
@@ -141,11 +149,14 @@ pub enum MailKind {
     /// The recipient was moved to other seats and has new tickets.
     SeatsMoved,
     /// The recipient's seats were removed and will be refunded.
-    SeatsTakenOut,
+    #[serde(rename = "seats_taken_out")]
+    SeatsRemoved,
     /// Seats that the recipient held but had not paid for were removed.
-    HoldTakenOut,
+    #[serde(rename = "hold_taken_out")]
+    HeldSeatsRemoved,
     /// The organiser resent the tickets on request.
-    TicketsAgain,
+    #[serde(rename = "tickets_again")]
+    TicketsResent,
     /// The recipient returned tickets.
     TicketsReturned,
     /// The recipient's tickets are invalid: the organiser took them back, or their payment was reversed.
@@ -203,18 +214,18 @@ impl MailKind {
     pub const ALL: [Self; 66] = [
         Self::Code,
         Self::TicketsReady,
-        Self::TicketCame,
+        Self::TicketReceived,
         Self::PaymentFailed,
         Self::PaidTooLate,
-        Self::MoneyBack,
+        Self::RefundIssued,
         Self::EventMoved,
         Self::EventCancelled,
-        Self::PaymentPromised,
-        Self::MoneyArrived,
-        Self::MoneyCameBack,
-        Self::MoneyInWallet,
+        Self::PaymentPending,
+        Self::RefundArrived,
+        Self::RefundBounced,
+        Self::RefundedToWallet,
         Self::PaymentDisputed,
-        Self::DisputeOver,
+        Self::DisputeClosed,
         Self::AccessCode,
         Self::LoginCode,
         Self::PhoneCode,
@@ -225,7 +236,7 @@ impl MailKind {
         Self::Outbid,
         Self::Won,
         Self::Lost,
-        Self::LotSoon,
+        Self::LotEnding,
         Self::HoldEnding,
         Self::RequestAnswered,
         Self::InvoiceIssued,
@@ -239,9 +250,9 @@ impl MailKind {
         Self::ProceedsPaid,
         Self::LeadingAgain,
         Self::SeatsMoved,
-        Self::SeatsTakenOut,
-        Self::HoldTakenOut,
-        Self::TicketsAgain,
+        Self::SeatsRemoved,
+        Self::HeldSeatsRemoved,
+        Self::TicketsResent,
         Self::TicketsReturned,
         Self::TicketsCancelled,
         Self::TicketTransferred,
@@ -313,16 +324,16 @@ impl MailKind {
             || matches!(
                 self,
                 Self::SeatsMoved
-                    | Self::SeatsTakenOut
-                    | Self::HoldTakenOut
-                    | Self::TicketsAgain
+                    | Self::SeatsRemoved
+                    | Self::HeldSeatsRemoved
+                    | Self::TicketsResent
                     | Self::TicketsCancelled
                     | Self::TicketTransferred
                     | Self::TicketInvoiceCorrected
             ))
             && !matches!(
                 self,
-                Self::TicketCame
+                Self::TicketReceived
                     | Self::PaymentFailed
                     | Self::GiftAccepted
                     | Self::GiftReturned
@@ -371,10 +382,10 @@ impl MailKind {
             Self::AccountChanged => Priority::Urgent,
             Self::EventMoved
             | Self::EventCancelled
-            | Self::MoneyBack
-            | Self::MoneyArrived
-            | Self::MoneyCameBack
-            | Self::MoneyInWallet
+            | Self::RefundIssued
+            | Self::RefundArrived
+            | Self::RefundBounced
+            | Self::RefundedToWallet
             | Self::SalePostponed
             | Self::SaleResults
             | Self::NothingWon => Priority::Bulk,
@@ -390,7 +401,7 @@ impl MailKind {
             Self::Outbid
                 | Self::LeadingAgain
                 | Self::Lost
-                | Self::LotSoon
+                | Self::LotEnding
                 | Self::HoldEnding
                 | Self::RequestAnswered
         )
@@ -411,9 +422,9 @@ impl MailKind {
             | Self::InvoiceReminder
             | Self::InvoiceCredited
             | Self::SeatsMoved
-            | Self::SeatsTakenOut
-            | Self::HoldTakenOut
-            | Self::TicketsAgain
+            | Self::SeatsRemoved
+            | Self::HeldSeatsRemoved
+            | Self::TicketsResent
             | Self::TicketsCancelled
             | Self::TicketTransferred
             | Self::TicketInvoiceCorrected
@@ -446,24 +457,24 @@ impl MailKind {
             | Self::PaymentReceived
             | Self::SellerPaid
             | Self::ProceedsPaid => Some(Subject::Results),
-            Self::LotSoon => Some(Subject::Lots),
+            Self::LotEnding => Some(Subject::Lots),
             Self::HoldEnding => Some(Subject::Holds),
             Self::RequestAnswered => Some(Subject::Requests),
             Self::TicketsReady
-            | Self::TicketCame
+            | Self::TicketReceived
             | Self::GiftAccepted
             | Self::GiftReturned
             | Self::GiftFailed
             | Self::TicketsReturned => Some(Subject::Tickets),
             Self::PaymentFailed
             | Self::PaidTooLate
-            | Self::MoneyBack
-            | Self::PaymentPromised
-            | Self::MoneyArrived
-            | Self::MoneyCameBack
-            | Self::MoneyInWallet
+            | Self::RefundIssued
+            | Self::PaymentPending
+            | Self::RefundArrived
+            | Self::RefundBounced
+            | Self::RefundedToWallet
             | Self::PaymentDisputed
-            | Self::DisputeOver => Some(Subject::Payments),
+            | Self::DisputeClosed => Some(Subject::Payments),
             Self::EventMoved | Self::EventCancelled => Some(Subject::Events),
         }
     }

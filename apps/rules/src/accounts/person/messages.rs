@@ -305,7 +305,7 @@ pub struct Person {
     pub consents: Vec<Consent>,
     /// The name and address from the identity provider, as a fallback for the profile. Filled in by the gateway.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub login: Option<LoginSays>,
+    pub login: Option<LoginProfile>,
 }
 
 impl Person {
@@ -343,7 +343,6 @@ pub struct OwnNotifications {
 
 /// A user with an account received a notification.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "NewsCame")]
 pub struct NotificationAdded {
     /// The recipient's user ID.
     pub user: UserId,
@@ -382,7 +381,7 @@ impl message::Notice for Notice {
 
 /// Profile data from the identity provider.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct LoginSays {
+pub struct LoginProfile {
     /// The user's display name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
@@ -413,7 +412,8 @@ pub enum Change {
     Consented(Consented),
     Forgotten(PersonForgotten),
     Mailed(Mailed),
-    NewsCame(NotificationAdded),
+    #[serde(rename = "NewsCame")]
+    NotificationAdded(NotificationAdded),
     RolesSet(RolesSet),
     SecondFactorReset(SecondFactorReset),
 }
@@ -472,7 +472,7 @@ impl message::ChangeEvent for Change {
             Self::Mailed(change) => ("mailed", change.user),
             Self::RolesSet(change) => ("roles_set", change.user),
             Self::SecondFactorReset(change) => ("second_factor_reset", change.user),
-            Self::NewsCame(change) => return ChangeKind::personal("news_came", change.user),
+            Self::NotificationAdded(added) => return ChangeKind::personal("news_came", added.user),
         };
         ChangeKind::logged(name, user.0)
     }

@@ -70,7 +70,7 @@ impl PersonSpace {
             let stored = self.person_mut(user);
             stored.record_ticket_name(&mail);
             if let Some(notification) = stored.add_notification(context.now().into(), &mail) {
-                context.emit(Change::NewsCame(NotificationAdded {
+                context.emit(Change::NotificationAdded(NotificationAdded {
                     user,
                     news: notification,
                 }));

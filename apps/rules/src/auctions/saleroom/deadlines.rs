@@ -213,7 +213,7 @@ impl Sale {
         if lot.state != LotState::Open || lot.ends_at > now + LOT_REMINDER_MS {
             return;
         }
-        let notification = self.lot_notification(MailKind::LotSoon, number);
+        let notification = self.lot_notification(MailKind::LotEnding, number);
         let mut watchers = lot.watchers.range(first..).copied();
         for user in watchers.by_ref().take(WATCHER_BATCH_SIZE) {
             self.notify(context, user, notification.clone());

@@ -46,10 +46,13 @@ pub struct Admission {
 pub enum Change {
     Changed(OrderChanged),
     OwnChanged(OrderChanged),
-    TicketCame(TicketCame),
-    LetIn(CheckedIn),
+    #[serde(rename = "TicketCame")]
+    TicketReceived(TicketReceived),
+    #[serde(rename = "LetIn")]
+    CheckedIn(CheckedIn),
     RulesSet(RulesSet),
-    LetInUndone(CheckedIn),
+    #[serde(rename = "LetInUndone")]
+    CheckInUndone(CheckedIn),
     TermsReplaced(TermsReplaced),
 }
 
@@ -60,9 +63,11 @@ impl message::ChangeEvent for Change {
             Self::OwnChanged(changed) => {
                 ChangeKind::personal("own_order_changed", changed.order.buyer)
             }
-            Self::TicketCame(received) => ChangeKind::personal("ticket_came", received.user),
-            Self::LetIn(check_in) => ChangeKind::logged("let_in", check_in.event_id.0),
-            Self::LetInUndone(check_in) => ChangeKind::logged("let_in_undone", check_in.event_id.0),
+            Self::TicketReceived(received) => ChangeKind::personal("ticket_came", received.user),
+            Self::CheckedIn(check_in) => ChangeKind::logged("let_in", check_in.event_id.0),
+            Self::CheckInUndone(check_in) => {
+                ChangeKind::logged("let_in_undone", check_in.event_id.0)
+            }
             Self::TermsReplaced(terms) => ChangeKind::logged("terms_replaced", terms.event_id.0),
             Self::RulesSet(set) => {
                 ChangeKind::public("sale_rules_set", (RULES_TOPIC, set.event_id.0))
@@ -142,7 +147,7 @@ pub struct OrderChanged {
 
 /// A user received a ticket from another user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TicketCame {
+pub struct TicketReceived {
     /// The recipient's user ID.
     pub user: UserId,
     /// The sender's user ID.
@@ -181,7 +186,8 @@ pub struct RulesSet {
 #[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Notice {
     Changed(Arc<Order>),
-    TicketCame(TicketCame),
+    #[serde(rename = "TicketCame")]
+    TicketReceived(TicketReceived),
     EventChanged(EventChanged),
     /// The event was archived, so the copies of its orders can be dropped.
     Archived(EventId),
@@ -225,7 +231,7 @@ impl message::Notice for Notice {
         match self {
             Self::Holder(_) => LEVEL_ORDER_TERMS,
             Self::Archived(_) | Self::Returned(_) => LEVEL_ARCHIVING,
-            Self::Changed(_) | Self::TicketCame(_) | Self::EventChanged(_) => 0,
+            Self::Changed(_) | Self::TicketReceived(_) | Self::EventChanged(_) => 0,
         }
     }
 }

@@ -92,7 +92,7 @@ impl OrderSpace {
             event_id,
             admission: admission.clone(),
         };
-        context.emit(Change::LetIn(check_in));
+        context.emit(Change::CheckedIn(check_in));
         self.update_order_check_in(context, (event_id, Some(valid.hold_id)), &admission);
         Ok(Done::Admission(admission))
     }
@@ -159,7 +159,7 @@ impl OrderSpace {
             event_id,
             admission: admission.clone(),
         };
-        context.emit(Change::LetInUndone(undone));
+        context.emit(Change::CheckInUndone(undone));
         self.update_order_check_in(context, (event_id, None), &admission);
         Ok(Done::Admission(admission))
     }

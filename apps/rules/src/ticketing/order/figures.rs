@@ -13,8 +13,8 @@ use crate::payments::billing::{part, within};
 use crate::ticketing::box_office::NewEvent;
 use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::show::views::{
-    EventFigures, FiguresOverTime, GroupFigures, HostSettlement, PaidBy, SectionFigures,
-    SpanFigures, WayFigures,
+    EventFigures, FiguresOverTime, GroupFigures, HostSettlement, IntervalFigures, PaidBy,
+    PaymentMethodFigures, SectionFigures,
 };
 
 /// The interval lengths of a chart, in seconds. It uses the first that needs at most [`SPANS_MAX`] intervals.
@@ -33,11 +33,11 @@ fn over_time(all: &[(Timestamp, u32, Option<Money>)]) -> FiguresOverTime {
         .find(|span| length_s / u64::from(*span) < SPANS_MAX);
     let span_seconds = fitting.unwrap_or(SPANS_S[SPANS_S.len() - 1]);
     let span_ms = u64::from(span_seconds) * 1_000;
-    let mut spans: BTreeMap<u64, SpanFigures> = BTreeMap::new();
+    let mut spans: BTreeMap<u64, IntervalFigures> = BTreeMap::new();
     for (at, count, money) in all {
         let begins = at.as_millis() / span_ms * span_ms;
         let at = Timestamp::from_millis(begins).into();
-        let span = spans.entry(begins).or_insert(SpanFigures {
+        let span = spans.entry(begins).or_insert(IntervalFigures {
             at,
             count: 0,
             money: None,
@@ -115,7 +115,7 @@ impl OrderSpace {
                     order.counter.map_or(PaidBy::Online, |counter| counter.way) == way
                 })
             };
-            WayFigures {
+            PaymentMethodFigures {
                 way,
                 orders: matching().count() as u32,
                 paid: money(sum(matching().map(|order| order.total.minor))),

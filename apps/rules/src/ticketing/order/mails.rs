@@ -1,6 +1,6 @@
 //! Derives a buyer's emails from the changes of their order.
 
-use super::messages::TicketCame;
+use super::messages::TicketReceived;
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage, Stage};
 use crate::accounts::person::{Mail, MailKind};
 use crate::money::Money;
@@ -40,7 +40,7 @@ pub(super) fn for_order_change(before: Option<&Order>, order: &Order) -> Vec<Mai
 fn of_stage(order: &Order) -> Option<MailKind> {
     match order.stage {
         Stage::Paid => Some(MailKind::TicketsReady),
-        Stage::Promised => Some(MailKind::PaymentPromised),
+        Stage::Promised => Some(MailKind::PaymentPending),
         Stage::TooLate => Some(MailKind::PaidTooLate),
         // A buyer who can try again is still on the page, or has chosen other seats.
         Stage::Declined if order.pay_until.is_none() && order.replaced_by.is_none() => {
@@ -81,15 +81,15 @@ fn of_refund(before: Option<&Refund>, refund: &Refund) -> Option<MailKind> {
     let was_with_bank = previous == Some((UnderWay, Some(WithBank)));
     match (refund.stage, refund.detail) {
         (Failed, Some(CameBack)) if previous != Some((Failed, Some(CameBack))) => {
-            Some(MailKind::MoneyCameBack)
+            Some(MailKind::RefundBounced)
         }
-        (UnderWay, Some(WithBank)) if !was_with_bank => Some(MailKind::MoneyBack),
+        (UnderWay, Some(WithBank)) if !was_with_bank => Some(MailKind::RefundIssued),
         (Sent, _) if previous.is_some_and(|(stage, _)| stage == Sent) => None,
         // The buyer already has this money.
         (Sent, Some(ByHand | Disputed)) => None,
-        (Sent, Some(ToWallet)) => Some(MailKind::MoneyInWallet),
-        (Sent, _) if was_with_bank => Some(MailKind::MoneyArrived),
-        (Sent, _) => Some(MailKind::MoneyBack),
+        (Sent, Some(ToWallet)) => Some(MailKind::RefundedToWallet),
+        (Sent, _) if was_with_bank => Some(MailKind::RefundArrived),
+        (Sent, _) => Some(MailKind::RefundIssued),
         _ => None,
     }
 }
@@ -101,7 +101,7 @@ fn of_disputes(before: &[Dispute], disputes: &[Dispute]) -> Option<(MailKind, Mo
         let known = known.find(|known| known.reference == dispute.reference);
         let kind = match (known.map(|known| known.state), dispute.state) {
             (None, DisputeState::Open) => MailKind::PaymentDisputed,
-            (Some(DisputeState::Open), DisputeState::Won) => MailKind::DisputeOver,
+            (Some(DisputeState::Open), DisputeState::Won) => MailKind::DisputeClosed,
             _ => return None,
         };
         Some((kind, dispute.money))
@@ -109,11 +109,11 @@ fn of_disputes(before: &[Dispute], disputes: &[Dispute]) -> Option<(MailKind, Mo
 }
 
 /// The email to the recipient of a transfer.
-pub(super) fn for_received_ticket(received: &TicketCame) -> Mail {
+pub(super) fn for_received_ticket(received: &TicketReceived) -> Mail {
     Mail {
         event_id: Some(received.event_id),
         seats: vec![received.seat.clone()],
-        ..Mail::of(MailKind::TicketCame)
+        ..Mail::of(MailKind::TicketReceived)
     }
 }
 
@@ -163,23 +163,26 @@ mod tests {
         use RefundStage::{Failed, Sent, UnderWay};
         let (begun, with_bank) = ((UnderWay, None), (UnderWay, Some(WithBank)));
         let (sent, came_back) = ((Sent, None), (Failed, Some(CameBack)));
-        assert_eq!(mails_for(&[begun, sent, sent]), [MailKind::MoneyBack]);
+        assert_eq!(mails_for(&[begun, sent, sent]), [MailKind::RefundIssued]);
         let slowly = [begun, with_bank, with_bank, (Sent, Some(WithBank))];
         assert_eq!(
             mails_for(&slowly),
-            [MailKind::MoneyBack, MailKind::MoneyArrived],
+            [MailKind::RefundIssued, MailKind::RefundArrived],
             "one email when it is sent, one when it arrives"
         );
         let returned = [begun, sent, came_back, came_back, (Sent, Some(ByHand))];
         assert_eq!(
             mails_for(&returned),
-            [MailKind::MoneyBack, MailKind::MoneyCameBack]
+            [MailKind::RefundIssued, MailKind::RefundBounced]
         );
         let waiting = [begun, (UnderWay, Some(NoFunds)), (Failed, None)];
         assert_eq!(mails_for(&waiting), [], "a waiting refund causes no email");
         let to_wallet = [(UnderWay, Some(ToWallet)), (Sent, Some(ToWallet))];
-        assert_eq!(mails_for(&to_wallet), [MailKind::MoneyInWallet]);
-        assert_eq!(mails_for(&[(Sent, Some(Elsewhere))]), [MailKind::MoneyBack]);
+        assert_eq!(mails_for(&to_wallet), [MailKind::RefundedToWallet]);
+        assert_eq!(
+            mails_for(&[(Sent, Some(Elsewhere))]),
+            [MailKind::RefundIssued]
+        );
     }
 
     #[test]
@@ -187,7 +190,7 @@ mod tests {
         let sent = (RefundStage::Sent, None);
         let mails = of_refunds(&[], &[refund(1, sent), refund(2, sent)]);
         let seats = vec!["A-1-1".to_owned(), "A-1-2".to_owned()];
-        assert_eq!(mails[&MailKind::MoneyBack], (seats, money(3_000)));
+        assert_eq!(mails[&MailKind::RefundIssued], (seats, money(3_000)));
     }
 
     #[test]
@@ -206,7 +209,7 @@ mod tests {
         assert_eq!(mail_for(std::slice::from_ref(&open), &open), None);
         assert_eq!(
             mail_for(std::slice::from_ref(&open), &won),
-            Some(MailKind::DisputeOver)
+            Some(MailKind::DisputeClosed)
         );
         assert_eq!(
             mail_for(&[], &won),

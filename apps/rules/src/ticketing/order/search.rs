@@ -127,7 +127,7 @@ impl OrderSpace {
         if !context.may_request() {
             return Err(Rejection::Busy {});
         }
-        let mail = seats_mail(MailKind::TicketsAgain, (event_id, Some(order_id)), seats);
+        let mail = seats_mail(MailKind::TicketsResent, (event_id, Some(order_id)), seats);
         notify(context, (event_id, order.buyer), mail);
         Ok(Done::Order(Box::new(order.clone())))
     }

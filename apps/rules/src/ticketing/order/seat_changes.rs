@@ -47,7 +47,7 @@ impl OrderSpace {
                 Occupant::Hold(buyer, hold) => {
                     sales.box_office.end_hold(context, event_id, hold.hold_id);
                     self.on_hold_released(context, (event_id, hold.hold_id));
-                    let mail = seats_mail(MailKind::HoldTakenOut, (event_id, None), hold.seats);
+                    let mail = seats_mail(MailKind::HeldSeatsRemoved, (event_id, None), hold.seats);
                     notify(context, (event_id, buyer), mail);
                 }
                 Occupant::Tickets(old) => {
@@ -89,7 +89,7 @@ impl OrderSpace {
             (&ids, TicketEnd::TakenOut),
         );
         let seats = old.iter().map(|valid| valid.ticket.seat.clone()).collect();
-        let mail = seats_mail(MailKind::SeatsTakenOut, (event_id, order_id), seats);
+        let mail = seats_mail(MailKind::SeatsRemoved, (event_id, order_id), seats);
         notices.add(context, (event_id, first.buyer), mail, ended(ids));
     }
 

@@ -203,9 +203,9 @@ impl OrderSpace {
                 people.drop_ticket_names(context, to, event_id);
             }
             Notice::Returned(order) => self.person_mut(to).insert_if_absent(order),
-            Notice::TicketCame(received) => {
+            Notice::TicketReceived(received) => {
                 people.notify(context, to, mails::for_received_ticket(&received));
-                context.emit(Change::TicketCame(received));
+                context.emit(Change::TicketReceived(received));
             }
             Notice::Holder(notice) => {
                 gifts.follow_tickets(context, to, &notice.tickets);

@@ -1,7 +1,7 @@
 //! Transfers of tickets to other users. The order stays its buyer's, and records each ticket's current holder.
 
 use super::holders::{ended, notify_holder, seats_mail};
-use super::messages::{Done, Notice, Rejection, TicketCame, TicketTransferred, TransferTicket};
+use super::messages::{Done, Notice, Rejection, TicketReceived, TicketTransferred, TransferTicket};
 use super::model::{GivenTicket, PassedTo};
 use super::space::{OrderSpace, invalid, tracks_payments};
 use crate::accounts::person::MailKind;
@@ -52,14 +52,18 @@ impl OrderSpace {
         };
         let new = (ticket.ticket_id, passed_to);
         self.record_transfer(context, (event_id, *ticket_id), valid.hold_id, new);
-        let received = TicketCame {
+        let received = TicketReceived {
             user: to,
             from: valid.buyer,
             event_id,
             ticket_id: ticket.ticket_id,
             seat: ticket.seat.clone(),
         };
-        write(context, (event_id.0, to.0), Notice::TicketCame(received));
+        write(
+            context,
+            (event_id.0, to.0),
+            Notice::TicketReceived(received),
+        );
         // The sender of a gift is notified by the gift itself.
         if !is_accepted {
             let seats = vec![ticket.seat.clone()];

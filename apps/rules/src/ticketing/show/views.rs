@@ -338,7 +338,7 @@ pub enum PaidBy {
 
 /// The sales by one payment method.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct WayFigures {
+pub struct PaymentMethodFigures {
     /// The payment method.
     pub way: PaidBy,
     /// The number of paid orders.
@@ -351,7 +351,7 @@ pub struct WayFigures {
 
 /// The sales or check-ins in one interval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SpanFigures {
+pub struct IntervalFigures {
     /// The start of the interval.
     pub at: Moment,
     /// The number of tickets sold, or of people checked in.
@@ -367,7 +367,7 @@ pub struct FiguresOverTime {
     /// The length of each interval, in seconds.
     pub span_seconds: u32,
     /// The intervals, earliest first.
-    pub spans: Vec<SpanFigures>,
+    pub spans: Vec<IntervalFigures>,
 }
 
 /// The host's current share of the event's revenue.
@@ -397,7 +397,7 @@ pub struct EventFigures {
     /// Sales by price group.
     pub groups: Vec<GroupFigures>,
     /// Sales by payment method.
-    pub ways: Vec<WayFigures>,
+    pub ways: Vec<PaymentMethodFigures>,
     /// Paid orders over time, by the start of their checkout.
     pub sales: FiguresOverTime,
     /// Check-ins over time.

@@ -1,6 +1,6 @@
 //! Notifications that wait for room in the outbox.
 
-use app_rules::accounts::person::MailKind::{self, EventCancelled, MoneyBack, TicketsReady};
+use app_rules::accounts::person::MailKind::{self, EventCancelled, RefundIssued, TicketsReady};
 use app_rules::accounts::person::{
     self, BACKLOG_BYTES_MAX, BacklogStatus, ForgetPerson, Mail, MailOutcome, USER_BACKLOG_MAX,
 };
@@ -90,7 +90,7 @@ fn notifications_wait_for_a_full_outbox_by_priority_and_survive_a_snapshot() {
     notify(bob, EventCancelled, 1);
     notify(erased, EventCancelled, 1);
     notify(ann, EventCancelled, 1);
-    notify(bob, MoneyBack, 1);
+    notify(bob, RefundIssued, 1);
     notify(filler, TicketsReady, JOBS_OPEN_MAX / 8);
     notify(ann, TicketsReady, 1);
     notify(bob, MailKind::AccountChanged, 1);
@@ -107,7 +107,7 @@ fn notifications_wait_for_a_full_outbox_by_priority_and_survive_a_snapshot() {
         (ann, TicketsReady),
         (bob, EventCancelled),
         (ann, EventCancelled),
-        (bob, MoneyBack),
+        (bob, RefundIssued),
     ];
     assert_eq!(drain(&mut grid, filler), expected);
     assert_eq!(backlog(&mut grid), BacklogStatus::default());

@@ -2,7 +2,7 @@
 
 use app_rules::accounts::follow::{Follow, HOLD_REMINDER_MS, LOT_REMINDER_MS, OUTBID_PAUSE_MS};
 use app_rules::accounts::person::MailKind::{
-    self, HoldEnding, Lost, LotSoon, Outbid, TicketsReady, Won,
+    self, HoldEnding, Lost, LotEnding, Outbid, TicketsReady, Won,
 };
 use app_rules::accounts::person::{
     self, AccountCommand, MailOutcome, SetPerson, SetPush, Subject, Subscription,
@@ -144,10 +144,10 @@ fn each_follower_of_a_lot_gets_their_own_notifications_once() {
     }
     assert_eq!(
         kinds(&mut grid, ann),
-        [Outbid, Outbid, Outbid, LotSoon, Lost]
+        [Outbid, Outbid, Outbid, LotEnding, Lost]
     );
-    assert_eq!(kinds(&mut grid, ben), [LotSoon, Won]);
-    assert_eq!(kinds(&mut grid, watcher), [LotSoon]);
+    assert_eq!(kinds(&mut grid, ben), [LotEnding, Won]);
+    assert_eq!(kinds(&mut grid, watcher), [LotEnding]);
     assert_eq!(kinds(&mut grid, other), []);
 }
 

@@ -108,7 +108,7 @@ fn a_new_address_counts_once_its_code_was_typed() {
         (None, Some(MAIL))
     );
     assert_eq!(kinds(&mut grid, ann), [MailKind::Code]);
-    assert_eq!(addressee(&mut grid, ann, MailKind::TicketCame), None);
+    assert_eq!(addressee(&mut grid, ann, MailKind::TicketReceived), None);
     let payer = DomainQuery::Person(person::Query::Payer { user: ann });
     let Answer::Person(person::Answer::Addressee(Some(payer))) = grid.query(ann, payer) else {
         panic!("no address for receipts");
@@ -304,7 +304,7 @@ fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
     assert!(confirm(&mut grid, ben, &code.expect("digits")));
     assert_eq!(
         kinds(&mut grid, ben),
-        [MailKind::Code, MailKind::TicketCame]
+        [MailKind::Code, MailKind::TicketReceived]
     );
 
     let starts_at = Timestamp::from_millis(grid.now + 90 * 24 * 3_600_000);
@@ -336,7 +336,10 @@ fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
     grid.finish_job_of(EVENT.0, &TaskResult::Paid);
     grid.deliver_all();
     let (_, mail) = mails(&mut grid, ann).remove(5);
-    assert_eq!((mail.kind, mail.seats), (MailKind::MoneyBack, second.seats));
+    assert_eq!(
+        (mail.kind, mail.seats),
+        (MailKind::RefundIssued, second.seats)
+    );
     assert_eq!(
         mail.money.map(|money| money.minor),
         Some(second.total.minor)

@@ -403,7 +403,7 @@ fn check_notices(step: &Step, to: UserId, (before, after): (&[Order], &[Order]),
     let expected = match step {
         Step::Move(_) if !had.is_empty() => Some(MailKind::EventMoved),
         Step::Cancel if !had.is_empty() => Some(MailKind::EventCancelled),
-        Step::Transfer(..) if has.len() > had.len() => Some(MailKind::TicketCame),
+        Step::Transfer(..) if has.len() > had.len() => Some(MailKind::TicketReceived),
         _ if lost == 0 => None,
         Step::Transfer(..) => Some(MailKind::TicketTransferred),
         Step::Return(_) => Some(MailKind::TicketsReturned),

@@ -280,14 +280,17 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
         "cheaper seats are not equal"
     );
     assert_eq!(
-        hall.mailed_seats(bob, MailKind::SeatsTakenOut),
+        hall.mailed_seats(bob, MailKind::SeatsRemoved),
         ["A-1-3 A-1-4"]
     );
     assert_eq!(
-        hall.mailed_seats(dan, MailKind::HoldTakenOut),
+        hall.mailed_seats(dan, MailKind::HeldSeatsRemoved),
         ["A-1-6 B-1-1"]
     );
-    assert_eq!(hall.mailed_seats(cat, MailKind::HoldTakenOut), ["A-1-5"]);
+    assert_eq!(
+        hall.mailed_seats(cat, MailKind::HeldSeatsRemoved),
+        ["A-1-5"]
+    );
     hall.finish_payment_job(cats, &TaskResult::Paid);
     let late = current_order(&mut hall.0, cats);
     assert_eq!((late.stage, late.refunded_minor()), (Stage::TooLate, 5_000));

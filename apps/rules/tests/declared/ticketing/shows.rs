@@ -245,7 +245,7 @@ fn staff_have_only_their_granted_rights() {
         .expect("authorised");
     hall.wait(1);
     assert_eq!(
-        hall.mailed_seats(user(1), MailKind::TicketsAgain),
+        hall.mailed_seats(user(1), MailKind::TicketsResent),
         ["A-1-10"]
     );
     let activity = &hall.query::<OfficeQuery>(editor, json!({}))["deeds"];

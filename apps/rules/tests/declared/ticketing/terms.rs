@@ -245,8 +245,8 @@ fn a_holder_returns_only_their_own_tickets_and_the_payer_gets_the_money() {
     assert_eq!(returned.expect("returned")["seats"], json!(["A-1-1"]));
     hall.finish_payment_job(order.order_id, &TaskResult::Paid);
     hall.0.deliver_all();
-    assert_eq!(hall.mailed_seats(ann, MailKind::MoneyBack), ["A-1-1"]);
-    let bens_mails = [MailKind::TicketCame, MailKind::TicketsReturned];
+    assert_eq!(hall.mailed_seats(ann, MailKind::RefundIssued), ["A-1-1"]);
+    let bens_mails = [MailKind::TicketReceived, MailKind::TicketsReturned];
     assert_eq!(kinds(&mut hall.0, ben), bens_mails);
     let (_, notice) = mails(&mut hall.0, ben).remove(1);
     assert_eq!((notice.order_id, notice.money), (None, None));
@@ -277,7 +277,7 @@ fn a_holder_is_notified_once_when_the_payment_is_reversed_outside_the_grid() {
             .expect("queried");
         hall.finish_payment_job(order.order_id, &TaskResult::Reviewed(reversals));
         hall.0.deliver_all();
-        let bens_mails = [MailKind::TicketCame, MailKind::TicketsCancelled];
+        let bens_mails = [MailKind::TicketReceived, MailKind::TicketsCancelled];
         assert_eq!(kinds(&mut hall.0, ben), bens_mails);
         assert_eq!(hall.return_all(host(), &order).is_err(), is_chargeback);
         hall.0.deliver_all();
@@ -342,7 +342,10 @@ fn a_pending_gift_follows_a_seat_change_or_its_sender_is_notified() {
     hall.submit::<ReturnTickets>(host(), third).expect("ended");
     hall.0.deliver_all();
 
-    assert_eq!(hall.mailed_seats(user(2), MailKind::TicketCame), ["A-1-10"]);
+    assert_eq!(
+        hall.mailed_seats(user(2), MailKind::TicketReceived),
+        ["A-1-10"]
+    );
     assert_eq!(hall.mailed_seats(ann, MailKind::GiftFailed).len(), 1);
     assert_eq!(
         hall.mailed_seats(ann, MailKind::TicketsCancelled),

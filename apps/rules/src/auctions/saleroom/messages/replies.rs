@@ -56,7 +56,6 @@ pub struct LotBidTaken {
 
 /// The status of the invoice that a command named, or of the one that it issued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "InvoiceStands")]
 pub struct InvoiceStatus {
     /// The invoice's number in the sale.
     pub number: u32,
