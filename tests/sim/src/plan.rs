@@ -61,14 +61,16 @@ pub enum Scenario {
 }
 
 impl Scenario {
-    /// The scenarios about disks get 8% of the seeds each. The others have fixed places among the rest.
+    /// Each scenario gets about 8% of the seeds, so that a few dozen seeds find a bug that needs it.
     fn of(seed: u64) -> Option<Self> {
         match Random::new(seed, 5).between(0, 99) {
             0..8 => Some(Self::OldDisk),
             8..16 => Some(Self::WipedFounder),
-            _ if seed % 20 == 19 => Some(Self::Overload),
-            _ if seed % 40 == 14 => Some(Self::IsolatedLeader),
-            _ if seed % 40 == 16 => Some(Self::FailedSyncs),
+            // These seeds found bugs with their random faults.
+            _ if seed < 10 => None,
+            _ if seed % 10 == 9 => Some(Self::Overload),
+            _ if seed % 10 == 4 => Some(Self::IsolatedLeader),
+            _ if seed % 10 == 6 => Some(Self::FailedSyncs),
             _ => None,
         }
     }
