@@ -3,6 +3,7 @@
 mod backlog;
 mod cut_off;
 mod deprecated;
+mod divergence;
 mod halts;
 mod large_state;
 mod members;

@@ -4,11 +4,12 @@
 //! invariants hold. Somewhere on the way a copy is restored from a snapshot and goes on beside the
 //! original: the same outputs, the same hash, the same digest. At the end the log is replayed.
 
-mod histories;
-mod model;
-
 use std::collections::BTreeSet;
 
+use crate::histories::{
+    ENTRIES_MAX, EntryDraft, GeneratedIds, auction_drafts, box_office_drafts, entries, user,
+};
+use crate::model::Model;
 use app_rules::auctions::auction;
 use app_rules::ticketing::box_office;
 use app_rules::{Change, Command, Reply, Unit};
@@ -17,10 +18,6 @@ use grid_core::{
     Applied, CodecError, CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId,
     PartitionState, Space as _, Timestamp, codec,
 };
-use histories::{
-    ENTRIES_MAX, EntryDraft, GeneratedIds, auction_drafts, box_office_drafts, entries, user,
-};
-use model::Model;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{

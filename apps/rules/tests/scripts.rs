@@ -5,18 +5,16 @@
 //! command the invariants are checked; at a script's end the state must survive a snapshot. To record
 //! new output, run with `UPDATE_GOLDENFILES=1` and read the difference.
 
-mod script_language;
-
 use std::error::Error;
 use std::path::Path;
 
+use crate::script_language::{Names, Request, read_request};
 use app_rules::{Reply, Unit};
 use grid_core::snapshot::Restore;
 use grid_core::{
     Applied, CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
     Space as _, Timestamp, codec,
 };
-use script_language::{Names, Request, read_request};
 
 struct Runner {
     state: PartitionState<Unit>,

@@ -8,12 +8,14 @@ use app_rules::ticketing::order::CancelEvent;
 use app_rules::{LEVEL_ACCESS_CONTROL, Reply, budget};
 use serde_json::{Value, json};
 
-use crate::archive::{offer, run, vase};
-use crate::auctions::room::{HOST, Room, SALE, billing};
-use crate::desk::refunds_and_webhooks::refund_of;
-use crate::desk::requests::{file_request, mark_present, send_desk, set_staff};
-use crate::test_grid::{TestGrid, money, restored, user};
-use crate::ticketing::orders::{EVENT, buy, current_order, grid_with_seats_at_level, host};
+use crate::declared::archive::{offer, run, vase};
+use crate::declared::auctions::room::{HOST, Room, SALE, billing};
+use crate::declared::desk::refunds_and_webhooks::refund_of;
+use crate::declared::desk::requests::{file_request, mark_present, send_desk, set_staff};
+use crate::declared::test_grid::{TestGrid, money, restored, user};
+use crate::declared::ticketing::orders::{
+    EVENT, buy, current_order, grid_with_seats_at_level, host,
+};
 
 /// The user whom `Room` gives the role manager.
 const MANAGER: u128 = 52;

@@ -18,14 +18,14 @@ use grid_core::{Slot, Space as _, Timestamp, codec};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, set_email};
-use crate::desk::requests::{file_request, manager, mark_present, send_desk, set_staff};
-use crate::test_grid::{TestGrid, euro, restored, user};
-use crate::ticketing::orders::{
+use crate::declared::accounts::profiles::{MAIL, addressee, confirm, kinds, set_email};
+use crate::declared::desk::requests::{file_request, manager, mark_present, send_desk, set_staff};
+use crate::declared::test_grid::{TestGrid, euro, restored, user};
+use crate::declared::ticketing::orders::{
     EVENT, STARTS_MS, buy, current_order, grid_with_seats, grid_with_seats_at_level, hold, host,
     return_tickets,
 };
-use crate::ticketing::theatre::{row, section};
+use crate::declared::ticketing::theatre::{row, section};
 
 pub(crate) const ITEM: ItemId = ItemId(Uuid::from_u128(0x17e));
 
@@ -294,7 +294,7 @@ fn a_desk_refund_waits_until_its_archived_event_is_reloaded() {
     mark_present(&mut grid, eve);
     let archived = archive(&mut grid, EVENT.0);
     let request_id = file_request(&mut grid, user(1), "I was ill");
-    let refund = crate::desk::refunds_and_webhooks::refund_of(request_id, &bought);
+    let refund = crate::declared::desk::refunds_and_webhooks::refund_of(request_id, &bought);
     send_desk(&mut grid, eve, refund).expect("the caller is on the staff");
     grid.deliver_all();
     pass_time(&mut grid);

@@ -15,16 +15,16 @@ use grid_core::{Slot, Space as _, codec};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::accounts::gifts;
-use crate::archive;
-use crate::archive::archive;
-use crate::auctions::room::{HOST, Room, SALE, billing};
-use crate::test_grid::{TestGrid, money, restored, user};
-use crate::ticketing::orders::{
+use crate::declared::accounts::gifts;
+use crate::declared::archive;
+use crate::declared::archive::archive;
+use crate::declared::auctions::room::{HOST, Room, SALE, billing};
+use crate::declared::test_grid::{TestGrid, money, restored, user};
+use crate::declared::ticketing::orders::{
     EVENT, buy, grid_with_seats, grid_with_seats_at_level, hold, host, payment_jobs, return_tickets,
 };
-use crate::ticketing::theatre::{Theatre, block, euros, row, section};
-use crate::ticketing::tickets::check_in;
+use crate::declared::ticketing::theatre::{Theatre, block, euros, row, section};
+use crate::declared::ticketing::tickets::check_in;
 
 const FULL: Rejection = Rejection::Budget(budget::Rejection::EntityFull {});
 

@@ -7,17 +7,17 @@ use app_rules::ticketing::order::{Checkout, Stage};
 use app_rules::{Command, Reply, domains};
 use serde_json::json;
 
-use crate::accounts::logins::{SESSION, start_session, wait};
-use crate::accounts::profiles::set_confirmed_email;
-use crate::archive::{archive, reload, run};
-use crate::auctions::room::Room;
-use crate::suspension::{bid, join, open_auction, rejected, with_waiting_room};
-use crate::test_grid::{TestGrid, money, user};
-use crate::ticketing::orders::{
+use crate::declared::accounts::logins::{SESSION, start_session, wait};
+use crate::declared::accounts::profiles::set_confirmed_email;
+use crate::declared::archive::{archive, reload, run};
+use crate::declared::auctions::room::Room;
+use crate::declared::suspension::{bid, join, open_auction, rejected, with_waiting_room};
+use crate::declared::test_grid::{TestGrid, money, user};
+use crate::declared::ticketing::orders::{
     EVENT, PRICE, STARTS_MS, current_order, grid_with_seats, hold, host, return_tickets,
 };
-use crate::ticketing::theatre::Theatre;
-use crate::ticketing::tickets::check_in;
+use crate::declared::ticketing::theatre::Theatre;
+use crate::declared::ticketing::tickets::check_in;
 
 const FULL: domains::Rejection = domains::Rejection::Budget(Rejection::MemoryFull {});
 

@@ -9,7 +9,7 @@ use grid_core::{Delivery, PartitionId, PartitionState};
 use proptest::prelude::*;
 use uuid::Uuid;
 
-use crate::test_grid::{PARTITIONS, TestGrid, euro, restored, user};
+use crate::declared::test_grid::{PARTITIONS, TestGrid, euro, restored, user};
 
 const PEOPLE: u128 = 8;
 const PAID_IN: i64 = 100_000;

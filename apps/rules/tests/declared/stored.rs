@@ -34,9 +34,11 @@ use grid_core::{Delivery, PartitionId, Slot, Space as _, Timestamp, codec};
 use sha2::Digest as _;
 use uuid::Uuid;
 
-use crate::payments::seat_payments::Event;
-use crate::test_grid::{PARTITIONS, TestGrid, money, restored, user};
-use crate::ticketing::orders::{EVENT, STARTS_MS, check_out, grid_with_seats_at_level, hold, host};
+use crate::declared::payments::seat_payments::Event;
+use crate::declared::test_grid::{PARTITIONS, TestGrid, money, restored, user};
+use crate::declared::ticketing::orders::{
+    EVENT, STARTS_MS, check_out, grid_with_seats_at_level, hold, host,
+};
 
 const STEPS: u64 = 2_500;
 

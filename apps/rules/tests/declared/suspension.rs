@@ -19,16 +19,16 @@ use grid_core::{IdempotencyKey, Space as _, Timestamp};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::accounts::gifts;
-use crate::archive::{self, run};
-use crate::auctions::room::{Room, SALE};
-use crate::desk::requests::{grid_with_agents, manager, mark_present};
-use crate::payments::seat_payments::Event;
-use crate::test_grid::{TestGrid, money, restored, user};
-use crate::ticketing::orders::{
+use crate::declared::accounts::gifts;
+use crate::declared::archive::{self, run};
+use crate::declared::auctions::room::{Room, SALE};
+use crate::declared::desk::requests::{grid_with_agents, manager, mark_present};
+use crate::declared::payments::seat_payments::Event;
+use crate::declared::test_grid::{TestGrid, money, restored, user};
+use crate::declared::ticketing::orders::{
     EVENT, HOLD_MS, STARTS_MS, buy, current_order, grid_with_seats, hold, host,
 };
-use crate::ticketing::theatre::Theatre;
+use crate::declared::ticketing::theatre::Theatre;
 
 pub(crate) fn open_auction(grid: &mut TestGrid) -> AuctionId {
     let item = json!({"item_id": archive::ITEM, "name": "Vase", "description": "", "category": "", "images": []});

@@ -203,7 +203,7 @@ fn replay(log: &[Vec<u8>]) -> (Vec<u64>, String, String) {
                 .map(|called| called.fuel),
         );
         if index as usize == log.len() / 2 {
-            state = crate::test_grid::restored(&state);
+            state = crate::declared::test_grid::restored(&state);
         }
     }
     state.check_invariants().expect("all hold");

@@ -6,8 +6,8 @@ use app_rules::ticketing::order::WalletNotice;
 use app_rules::{HoldId, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, Moment, Named, Query, UserId};
 use uuid::Uuid;
 
-use crate::payments::seat_payments::{Event, answer_after};
-use crate::test_grid::{TestGrid, money, restored, user};
+use crate::declared::payments::seat_payments::{Event, answer_after};
+use crate::declared::test_grid::{TestGrid, money, restored, user};
 
 fn unread(grid: &mut TestGrid, of: UserId) -> Vec<UnreadMessages> {
     let partition = grid.layout.partition_of(of.0);

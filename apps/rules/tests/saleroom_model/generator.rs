@@ -3,8 +3,8 @@
 use app_rules::Currency;
 use app_rules::auctions::saleroom::{LotAct, LotState};
 
-use crate::naive::Sale;
-use crate::scenario::{Action, BEGIN_MS, HOUR_MS, LotSpec, Terms, WEEK_MS};
+use crate::saleroom_model::naive::Sale;
+use crate::saleroom_model::scenario::{Action, BEGIN_MS, HOUR_MS, LotSpec, Terms, WEEK_MS};
 
 const LOTS_MAX: usize = 6;
 

@@ -6,8 +6,10 @@ use app_rules::Moment;
 use app_rules::auctions::saleroom::{LotEvent, LotNow, LotState, PriceReason, Rejection};
 use grid_core::Timestamp;
 
-use crate::cases::{Case, CaseCounts, PlantedBug};
-use crate::scenario::{Action, BEGIN_MS, HOUR_MS, LotSpec, ModelReply, Step, Terms};
+use crate::saleroom_model::cases::{Case, CaseCounts, PlantedBug};
+use crate::saleroom_model::scenario::{
+    Action, BEGIN_MS, HOUR_MS, LotSpec, ModelReply, Step, Terms,
+};
 
 /// The expected reply, or every rejection that applies: the docs do not say which takes precedence.
 pub(crate) type Expected = Result<ModelReply, Vec<Rejection>>;

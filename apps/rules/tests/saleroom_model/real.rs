@@ -11,7 +11,7 @@ use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::scenario::{Action, BEGIN_MS, LotSpec, Terms};
+use crate::saleroom_model::scenario::{Action, BEGIN_MS, LotSpec, Terms};
 
 const SALE: Uuid = Uuid::from_u128(0x5a1e);
 /// Bidders are identified by their paddle numbers, from 1.

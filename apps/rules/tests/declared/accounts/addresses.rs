@@ -12,9 +12,13 @@ use grid_core::Delivery;
 use grid_core::relay::outbox::JobUpdate;
 use uuid::Uuid;
 
-use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, mails, profile, set_email};
-use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{buy, grid_with_seats, grid_with_seats_at_level, return_tickets};
+use crate::declared::accounts::profiles::{
+    MAIL, addressee, confirm, kinds, mails, profile, set_email,
+};
+use crate::declared::test_grid::{TestGrid, restored, user};
+use crate::declared::ticketing::orders::{
+    buy, grid_with_seats, grid_with_seats_at_level, return_tickets,
+};
 
 const OTHER: &str = "ann@example.org";
 const HOUR_MS: u64 = 3_600_000;
@@ -83,19 +87,19 @@ fn mails_to_an_unconfirmed_address_are_limited_and_the_rest_wait_for_its_confirm
     let ann = user(1);
     set_email(&mut grid, ann, MAIL).expect("an address");
     let returns = app_rules::ticketing::order::SetReturns {
-        event_id: crate::ticketing::orders::EVENT,
+        event_id: crate::declared::ticketing::orders::EVENT,
         steps: vec![app_rules::ticketing::order::ReturnStep {
             hours_before: 0,
             percent: 100,
         }],
     };
-    let host = crate::ticketing::orders::host();
+    let host = crate::declared::ticketing::orders::host();
     grid.submit(host, returns.into()).expect("the host may");
     for _ in 0..UNCONFIRMED_MAILS_MAX {
         let order = buy(&mut grid, ann, &[1]);
         return_tickets(&mut grid, ann, &order).expect("returned");
         grid.finish_job_of(
-            crate::ticketing::orders::EVENT.0,
+            crate::declared::ticketing::orders::EVENT.0,
             &app_rules::payments::payment::TaskResult::Paid,
         );
         grid.deliver_all();

@@ -10,8 +10,8 @@ use grid_core::relay::messages::{MessageBatch, SentMessage};
 use grid_core::relay::outbox::{JOBS_OPEN_MAX, JobUpdate};
 use grid_core::{Delivery, PartitionId, PartitionMessage, Timestamp};
 
-use crate::accounts::profiles::{kinds, set_confirmed_email};
-use crate::test_grid::{TestGrid, restored, user};
+use crate::declared::accounts::profiles::{kinds, set_confirmed_email};
+use crate::declared::test_grid::{TestGrid, restored, user};
 
 const HERE: PartitionId = PartitionId(0);
 const SENDER: PartitionId = PartitionId(1);

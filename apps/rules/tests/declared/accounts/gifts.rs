@@ -10,10 +10,10 @@ use app_rules::domains::{Answer, Done, Rejection};
 use app_rules::ticketing::order::TransferTicket;
 use proptest::prelude::*;
 
-use crate::accounts::logins::{SESSION, start_session, wait};
-use crate::accounts::profiles::kinds;
-use crate::test_grid::{TestGrid, money, user};
-use crate::ticketing::orders::{EVENT, buy, grid_with_seats};
+use crate::declared::accounts::logins::{SESSION, start_session, wait};
+use crate::declared::accounts::profiles::kinds;
+use crate::declared::test_grid::{TestGrid, money, user};
+use crate::declared::ticketing::orders::{EVENT, buy, grid_with_seats};
 
 pub(crate) fn offer(grid: &mut TestGrid, from: UserId, given: Given) -> Result<Gift, Rejection> {
     let mail = Some("friend@example.com".to_owned());

@@ -12,8 +12,8 @@ use app_rules::{LEVEL_ARCHIVING, Unit, UserId};
 use grid_core::{Space as _, Timestamp};
 use uuid::Uuid;
 
-use crate::accounts::profiles::{MAIL, mails};
-use crate::test_grid::{TestGrid, restored, user};
+use crate::declared::accounts::profiles::{MAIL, mails};
+use crate::declared::test_grid::{TestGrid, restored, user};
 
 const HANDLE: Uuid = Uuid::from_u128(0xa0);
 pub(crate) const SESSION: Uuid = Uuid::from_u128(0x5e);

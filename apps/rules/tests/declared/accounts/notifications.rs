@@ -16,10 +16,10 @@ use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, Timestamp};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, send_account, start_session, wait};
-use crate::accounts::profiles::{kinds, profile};
-use crate::test_grid::{TestGrid, euro, user};
-use crate::ticketing::orders::{EVENT, buy, check_out, grid_with_seats, hold, host};
+use crate::declared::accounts::logins::{SESSION, send_account, start_session, wait};
+use crate::declared::accounts::profiles::{kinds, profile};
+use crate::declared::test_grid::{TestGrid, euro, user};
+use crate::declared::ticketing::orders::{EVENT, buy, check_out, grid_with_seats, hold, host};
 
 const HOUR_MS: u64 = 3_600_000;
 

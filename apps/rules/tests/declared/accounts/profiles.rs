@@ -16,8 +16,8 @@ use app_rules::{Change, Named, UserId};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, Timestamp, codec};
 
-use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, buy, grid_with_seats, host, return_tickets};
+use crate::declared::test_grid::{TestGrid, restored, user};
+use crate::declared::ticketing::orders::{EVENT, buy, grid_with_seats, host, return_tickets};
 
 pub(crate) const MAIL: &str = "ann@example.com";
 

@@ -11,8 +11,10 @@ use app_rules::{LEVEL_ACCESS_CONTROL, Moment, Named, Unit};
 use grid_core::{Space as _, Timestamp};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, account, login, send_account, start_session, wait};
-use crate::test_grid::{TestGrid, user};
+use crate::declared::accounts::logins::{
+    SESSION, account, login, send_account, start_session, wait,
+};
+use crate::declared::test_grid::{TestGrid, user};
 
 const CONFIRMED_STEP: u64 = 100;
 const RECOVERY: Uuid = Uuid::from_u128(0xc0de);

@@ -11,11 +11,11 @@ use grid_core::Space as _;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, billing};
-use crate::archive::{
+use crate::declared::archive::{
     ITEM, archive, now, offer, pack, pass_time, pending_reloads, query_partition, reload, run,
     submit_archival, vase,
 };
-use crate::test_grid::{TestGrid, money, user};
+use crate::declared::test_grid::{TestGrid, money, user};
 
 fn command(who: u128, name: &str, fields: &Value) -> Command {
     let command = serde_json::from_value(json!({"Saleroom": {name: fields}})).expect("a command");

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::live::{live_sale, sale_of};
 use super::room::{HOST, HOUR_MS, Room, cents, is_full_run};
-use crate::accounts::logins::wait;
-use crate::test_grid::{money, user};
+use crate::declared::accounts::logins::wait;
+use crate::declared::test_grid::{money, user};
 
 /// The steps of the first lot as a stranger reads them, oldest first: the event, the price, and whether the step was undone.
 fn public_steps(room: &mut Room) -> Value {

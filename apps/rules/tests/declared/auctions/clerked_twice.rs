@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use super::live::live_sale;
 use super::room::{HOST, MANAGER, Room, SELLER, cents, is_full_run};
-use crate::stored::Dice;
-use crate::test_grid::{money, user};
+use crate::declared::stored::Dice;
+use crate::declared::test_grid::{money, user};
 
 const LOTS: u32 = 6;
 /// The users, who pay from their wallets, have the first three. The visitors pay cash.

@@ -8,8 +8,8 @@ use grid_core::{Space as _, codec};
 use serde_json::json;
 
 use super::room::{HOST, HOUR_MS, Room, SALE};
-use crate::stored::Dice;
-use crate::test_grid::{TestGrid, money, restored, user};
+use crate::declared::stored::Dice;
+use crate::declared::test_grid::{TestGrid, money, restored, user};
 
 fn room_at(feature_level: u16) -> Room {
     let mut grid = TestGrid::new();

@@ -7,8 +7,8 @@ use grid_core::Timestamp;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SALE, SELLER, billing, payload};
-use crate::accounts::logins::{SESSION, start_session, wait};
-use crate::test_grid::{TestGrid, money, user};
+use crate::declared::accounts::logins::{SESSION, start_session, wait};
+use crate::declared::test_grid::{TestGrid, money, user};
 
 fn at(ms: u64) -> Moment {
     Moment(Timestamp::from_millis(ms))

@@ -6,8 +6,8 @@ use app_rules::domains::Command;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SALE, SELLER, billing};
-use crate::accounts::logins::wait;
-use crate::test_grid::money;
+use crate::declared::accounts::logins::wait;
+use crate::declared::test_grid::money;
 
 /// A sale of live lots that start at 100.00 and rise by 10.00, in which the user n has paddle n, for n up to 3.
 pub(super) fn live_sale(terms: &Value, lots: &[Value]) -> Room {

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 
 use super::live::live_sale;
 use super::room::{HOST, Room, cents};
-use crate::accounts::logins::wait;
-use crate::test_grid::money;
+use crate::declared::accounts::logins::wait;
+use crate::declared::test_grid::money;
 
 const LIMIT: i64 = 30_000;
 const LOTS: u32 = 3;

@@ -8,8 +8,8 @@ use grid_core::Timestamp;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SELLER, billing};
-use crate::accounts::logins::wait;
-use crate::test_grid::money;
+use crate::declared::accounts::logins::wait;
+use crate::declared::test_grid::money;
 
 /// An ended sale in which the user 1 has won each lot for 100.00, which comes to 129.75.
 pub(super) fn sale_with_invoice(terms: &Value, lots: u32) -> Room {

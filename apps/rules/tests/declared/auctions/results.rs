@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use super::live::live_sale;
 use super::recorded_payments::wait_four_weeks;
 use super::room::{DAY_MS, HOST, MANAGER, Room, SELLER, billing, cents};
-use crate::accounts::logins::{SESSION, start_session, wait};
-use crate::test_grid::{money, user};
+use crate::declared::accounts::logins::{SESSION, start_session, wait};
+use crate::declared::test_grid::{money, user};
 
 /// A sale without tax, in which the visitor with paddle 101 has registered, and the seller gets emails.
 fn sale(terms: &Value, lots: &[Value]) -> Room {

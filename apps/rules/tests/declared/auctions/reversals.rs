@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::recorded_payments::{refund, sale_with_invoice, wait_four_weeks};
 use super::room::{HOST, MANAGER, Room, SELLER, billing, cents};
-use crate::test_grid::{money, user};
+use crate::declared::test_grid::{money, user};
 
 /// The total of one lot's invoice, in cents.
 const TOTAL: i64 = 12_975;

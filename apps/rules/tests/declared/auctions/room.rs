@@ -10,9 +10,9 @@ use grid_core::PartitionId;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, start_session, wait};
-use crate::accounts::profiles::{kinds, mails};
-use crate::test_grid::{TestGrid, euro, money, user};
+use crate::declared::accounts::logins::{SESSION, start_session, wait};
+use crate::declared::accounts::profiles::{kinds, mails};
+use crate::declared::test_grid::{TestGrid, euro, money, user};
 
 pub(crate) const SALE: Uuid = Uuid::from_u128(0x5a1e << 112);
 pub(crate) const HOST: u128 = 50;

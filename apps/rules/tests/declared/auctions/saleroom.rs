@@ -9,9 +9,9 @@ use grid_core::{PartitionId, codec};
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SELLER, billing, payload};
-use crate::accounts::logins::{SESSION, start_session, wait};
-use crate::stored::Dice;
-use crate::test_grid::{money, user};
+use crate::declared::accounts::logins::{SESSION, start_session, wait};
+use crate::declared::stored::Dice;
+use crate::declared::test_grid::{money, user};
 
 #[test]
 fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_house_and_tax() {

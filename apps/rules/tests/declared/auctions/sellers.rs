@@ -9,9 +9,9 @@ use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, payload};
-use crate::accounts::logins::{SESSION, start_session, wait};
-use crate::archive::pack;
-use crate::test_grid::{money, user};
+use crate::declared::accounts::logins::{SESSION, start_session, wait};
+use crate::declared::archive::pack;
+use crate::declared::test_grid::{money, user};
 
 /// An ended sale with 10 % commission and no premium, in which the user n has won lot n for 100.00.
 fn ended_sale(lots: &[Value]) -> Room {

@@ -9,7 +9,7 @@ use sha2::{Digest as _, Sha256};
 use super::live::live_sale;
 use super::recorded_payments::{refund, sale_with_invoice};
 use super::room::{HOST, MANAGER, Room, SALE, billing, cents};
-use crate::test_grid::{TestGrid, money};
+use crate::declared::test_grid::{TestGrid, money};
 
 fn short_hash(hasher: Sha256) -> String {
     format!("{:x}", hasher.finalize())[..16].to_owned()

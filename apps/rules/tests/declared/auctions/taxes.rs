@@ -5,7 +5,7 @@ use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::room::{HOST, Room, SELLER, billing};
-use crate::test_grid::{TestGrid, money, user};
+use crate::declared::test_grid::{TestGrid, money, user};
 
 fn flat(percent: &str) -> Value {
     json!([{"from": money(0), "percent": percent}])

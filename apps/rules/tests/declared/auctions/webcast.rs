@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::live::sale_of;
 use super::room::{HOST, MANAGER, Room};
-use crate::accounts::logins::wait;
-use crate::test_grid::{money, user};
+use crate::declared::accounts::logins::wait;
+use crate::declared::test_grid::{money, user};
 
 #[test]
 fn only_the_staff_sets_a_message_or_a_stream_and_a_stream_is_https() {

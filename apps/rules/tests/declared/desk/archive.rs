@@ -20,9 +20,9 @@ use super::requests::{
     current_request, file_request, get_request, grid_with_agents, own_requests, requests,
     send_desk, set_staff, set_status,
 };
-use crate::archive::{archive, now, pass_time, pending_reloads, query_partition, reload};
-use crate::test_grid::{TestGrid, user};
-use crate::ticketing::orders::{EVENT, buy, grid_with_seats};
+use crate::declared::archive::{archive, now, pass_time, pending_reloads, query_partition, reload};
+use crate::declared::test_grid::{TestGrid, user};
+use crate::declared::ticketing::orders::{EVENT, buy, grid_with_seats};
 
 const LEAD: UserId = UserId(Uuid::from_u128(0x1ead));
 

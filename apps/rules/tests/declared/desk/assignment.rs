@@ -9,11 +9,11 @@ use app_rules::desk::{
 use proptest::prelude::*;
 use uuid::Uuid;
 
-use crate::desk::requests::{
+use crate::declared::desk::requests::{
     MINUTE_MS, file_request, grid_with_agents, manager, new_request, requests, send_desk,
     set_status, write,
 };
-use crate::test_grid::{TestGrid, restored, user};
+use crate::declared::test_grid::{TestGrid, restored, user};
 
 const ANSWER_TIMEOUT_MS: u64 = 15 * MINUTE_MS;
 const PRESENT_MS: u64 = 600_000;

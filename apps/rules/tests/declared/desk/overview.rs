@@ -6,11 +6,11 @@ use app_rules::desk::{
 };
 use app_rules::domains::{self, DomainQuery};
 
-use crate::desk::requests::{
+use crate::declared::desk::requests::{
     MINUTE_MS, current_request, file_request, fire_due, get_request, grid_with_agents,
     mark_present, send_desk, set_status, write,
 };
-use crate::test_grid::{TestGrid, user};
+use crate::declared::test_grid::{TestGrid, user};
 
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 

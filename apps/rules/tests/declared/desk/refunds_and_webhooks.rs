@@ -10,12 +10,12 @@ use app_rules::payments::payment::{ProviderRefund, ProviderRefundState, Reversal
 use app_rules::ticketing::order::{Order, RefundDetail, RefundStage, RetryRefunds};
 use uuid::Uuid;
 
-use crate::desk::requests::{
+use crate::declared::desk::requests::{
     current_request, file_request, finish_job, get_request, grid_with_agents, manager,
     mark_present, own_requests, send_desk, set_staff, set_status,
 };
-use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, PRICE, buy, grid_with_seats, host};
+use crate::declared::test_grid::{TestGrid, restored, user};
+use crate::declared::ticketing::orders::{EVENT, PRICE, buy, grid_with_seats, host};
 
 /// A grid with an event on sale and an agent at its desk.
 fn grid_with_agent(eve: app_rules::UserId) -> TestGrid {
@@ -79,7 +79,7 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
         own_requests(&mut grid, ann)[0].status,
         RequestStatus::Solved
     );
-    let stored = crate::ticketing::orders::current_order(&mut grid, order.order_id);
+    let stored = crate::declared::ticketing::orders::current_order(&mut grid, order.order_id);
     assert_eq!(stored.tickets, order.tickets[1..]);
 
     // The bank sends it back days later.
@@ -142,7 +142,7 @@ fn a_refund_that_fails_leaves_the_request_open_and_says_why() {
     send_desk(&mut grid, eve, refund_of(other, &hers)).expect("the caller is on the staff");
     grid.deliver_all();
     assert!(last_note(&mut grid, other).contains("nobody gives their own money back"));
-    let stored = crate::ticketing::orders::current_order(&mut grid, hers.order_id);
+    let stored = crate::declared::ticketing::orders::current_order(&mut grid, hers.order_id);
     assert_eq!(stored.tickets, hers.tickets);
     let partition = grid.layout.partition_of(DESK_ID);
     *grid.state(partition) = restored(grid.state(partition));

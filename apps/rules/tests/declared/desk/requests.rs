@@ -14,7 +14,7 @@ use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, PartitionId, Slot, Space as _, codec};
 use uuid::Uuid;
 
-use crate::test_grid::{TestGrid, restored, user};
+use crate::declared::test_grid::{TestGrid, restored, user};
 
 pub(crate) const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;

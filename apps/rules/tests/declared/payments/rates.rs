@@ -4,7 +4,7 @@ use app_rules::LEVEL_ORDERS;
 use app_rules::domains::{Command, Done, Rejection};
 use app_rules::payments::rates::{self, BaseRate, SetRates};
 
-use crate::test_grid::{TestGrid, euro, user};
+use crate::declared::test_grid::{TestGrid, euro, user};
 
 /// Noon of 18 December 2026.
 pub(crate) const FRIDAY_MS: u64 = 1_797_595_200_000;

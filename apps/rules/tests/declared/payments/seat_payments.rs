@@ -11,7 +11,7 @@ use grid_core::{Delivery, PartitionId, PartitionMessage, Timestamp};
 use proptest::prelude::*;
 use uuid::Uuid;
 
-use crate::test_grid::{TestGrid, euro, money, restored, user};
+use crate::declared::test_grid::{TestGrid, euro, money, restored, user};
 
 /// A stub event outside the test grid, which sends cross-partition messages to wallets.
 pub(crate) struct Event {

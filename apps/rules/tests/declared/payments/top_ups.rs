@@ -9,7 +9,7 @@ use app_rules::payments::wallet::{
 use app_rules::{Currency, LEVEL_ORDER_TERMS, LEVEL_ORDERS, UserId};
 use uuid::Uuid;
 
-use crate::test_grid::{TestGrid, money, restored, user};
+use crate::declared::test_grid::{TestGrid, money, restored, user};
 
 fn top_up(grid: &mut TestGrid, by: UserId, quote_id: Option<Uuid>) -> Result<Payment, Rejection> {
     let command = TopUp {

@@ -18,8 +18,8 @@ use grid_core::{
 use proptest::prelude::*;
 use uuid::Uuid;
 
-use crate::payments::rates::FRIDAY_MS;
-use crate::test_grid::{PARTITIONS, TestGrid, euro, money, restored, user};
+use crate::declared::payments::rates::FRIDAY_MS;
+use crate::declared::test_grid::{PARTITIONS, TestGrid, euro, money, restored, user};
 
 const GRID: u128 = 77;
 

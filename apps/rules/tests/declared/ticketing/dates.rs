@@ -10,9 +10,9 @@ use app_rules::{LEVEL_ORDER_TERMS, LEVEL_REPAIRS, LEVEL_UNITS, Moment};
 use grid_core::Timestamp;
 use serde_json::{Value, json};
 
-use crate::test_grid::{TestGrid, user};
-use crate::ticketing::orders::{EVENT, STARTS_MS, host};
-use crate::ticketing::theatre::{Theatre, block};
+use crate::declared::test_grid::{TestGrid, user};
+use crate::declared::ticketing::orders::{EVENT, STARTS_MS, host};
+use crate::declared::ticketing::theatre::{Theatre, block};
 
 const HOUR_MS: u64 = 3_600_000;
 

@@ -16,11 +16,11 @@ use grid_core::Slot;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::accounts::profiles::mails;
-use crate::test_grid::{money, user};
-use crate::ticketing::orders::{EVENT, STARTS_MS, host};
-use crate::ticketing::terms::{HOUR_MS, at};
-use crate::ticketing::theatre::{Theatre, block, euros};
+use crate::declared::accounts::profiles::mails;
+use crate::declared::test_grid::{money, user};
+use crate::declared::ticketing::orders::{EVENT, STARTS_MS, host};
+use crate::declared::ticketing::terms::{HOUR_MS, at};
+use crate::declared::ticketing::theatre::{Theatre, block, euros};
 
 const USERS: std::ops::RangeInclusive<u128> = 1..=4;
 const FULL_REFUND_MS: u64 = 14 * 24 * HOUR_MS;

@@ -10,9 +10,9 @@ use app_rules::{HoldId, LEVEL_SALEROOM};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::test_grid::{TestGrid, user};
-use crate::ticketing::orders::{EVENT, current_order, host};
-use crate::ticketing::theatre::{Theatre, block, euros, row, section};
+use crate::declared::test_grid::{TestGrid, user};
+use crate::declared::ticketing::orders::{EVENT, current_order, host};
+use crate::declared::ticketing::theatre::{Theatre, block, euros, row, section};
 
 fn party(size: u32) -> Value {
     json!({"quantity": size})

@@ -13,8 +13,10 @@ use grid_core::Slot;
 use proptest::prelude::*;
 use uuid::Uuid;
 
-use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, HOLD_MS, grid_with_seats, hold, host, payment_jobs};
+use crate::declared::test_grid::{TestGrid, restored, user};
+use crate::declared::ticketing::orders::{
+    EVENT, HOLD_MS, grid_with_seats, hold, host, payment_jobs,
+};
 
 #[derive(Clone, Debug)]
 enum Step {

@@ -11,10 +11,10 @@ use grid_core::Timestamp;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::test_grid::user;
-use crate::ticketing::dates::hall_at_level;
-use crate::ticketing::orders::{EVENT, current_order, host};
-use crate::ticketing::theatre::Theatre;
+use crate::declared::test_grid::user;
+use crate::declared::ticketing::dates::hall_at_level;
+use crate::declared::ticketing::orders::{EVENT, current_order, host};
+use crate::declared::ticketing::theatre::Theatre;
 
 fn hall_with(codes: Value) -> Theatre {
     let mut hall = hall_at_level(LEVEL_ORDER_TERMS);

@@ -16,7 +16,7 @@ use app_rules::{
 use grid_core::{Slot, Space as _, Timestamp};
 use uuid::Uuid;
 
-use crate::test_grid::{TestGrid, euro, user};
+use crate::declared::test_grid::{TestGrid, euro, user};
 
 pub(crate) const PRICE: i64 = 5_000;
 pub(crate) const HOLD_MS: u64 = 60_000;

@@ -3,8 +3,8 @@
 use app_rules::LEVEL_ORDER_TERMS;
 use serde_json::json;
 
-use crate::test_grid::{TestGrid, user};
-use crate::ticketing::theatre::{Theatre, block, row, section};
+use crate::declared::test_grid::{TestGrid, user};
+use crate::declared::ticketing::theatre::{Theatre, block, row, section};
 
 /// Holds the best seats for a new buyer, and returns the number of their row and of their first seat, both from 1.
 fn hold_best(hall: &mut Theatre, buyer: u128, size: usize) -> Option<(usize, usize)> {

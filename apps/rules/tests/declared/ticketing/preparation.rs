@@ -7,8 +7,8 @@ use app_rules::{Answer, Change, Command, EventId, Named, Prepare, Query, Reply};
 use grid_core::{Space as _, codec};
 use serde_json::{Value, json};
 
-use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, grid_with_seats, hold, host};
+use crate::declared::test_grid::{TestGrid, restored, user};
+use crate::declared::ticketing::orders::{EVENT, grid_with_seats, hold, host};
 
 fn show_command(name: &str, mut fields: Value) -> Command {
     fields["event_id"] = json!(EVENT);

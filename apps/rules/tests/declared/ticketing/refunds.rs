@@ -14,12 +14,12 @@ use app_rules::{
 };
 use grid_core::Timestamp;
 
-use crate::test_grid::{TestGrid, money, user};
-use crate::ticketing::orders::{
+use crate::declared::test_grid::{TestGrid, money, user};
+use crate::declared::ticketing::orders::{
     EVENT, HOLD_MS, PRICE, buy, check_out, checkout_opened, current_order, grid_with_seats,
     grid_with_seats_at_level, hold, host, payment_jobs, rejection_of, return_tickets,
 };
-use crate::ticketing::theatre::Theatre;
+use crate::declared::ticketing::theatre::Theatre;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 

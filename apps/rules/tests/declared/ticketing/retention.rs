@@ -5,10 +5,10 @@ use app_rules::ticketing::show::{EditEvent, InvoiceOrder, TicketInvoiceQuery};
 use app_rules::{LEVEL_REPAIRS, Moment};
 use serde_json::{Value, json};
 
-use crate::archive::{archive, pack, pending_reloads, reload};
-use crate::test_grid::{TestGrid, user};
-use crate::ticketing::orders::{EVENT, host};
-use crate::ticketing::theatre::{Theatre, block};
+use crate::declared::archive::{archive, pack, pending_reloads, reload};
+use crate::declared::test_grid::{TestGrid, user};
+use crate::declared::ticketing::orders::{EVENT, host};
+use crate::declared::ticketing::theatre::{Theatre, block};
 
 fn party(name: &str) -> Value {
     json!({"name": name, "address": format!("{name} Lane"), "tax_id": format!("{name} 1")})

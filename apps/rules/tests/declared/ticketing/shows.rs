@@ -16,9 +16,9 @@ use app_rules::{LEVEL_HALLS, LEVEL_SALEROOM, Moment};
 use grid_core::Timestamp;
 use serde_json::{Value, json};
 
-use crate::test_grid::{TestGrid, money, user};
-use crate::ticketing::orders::{EVENT, STARTS_MS, current_order, host};
-use crate::ticketing::theatre::{Theatre, block, euros};
+use crate::declared::test_grid::{TestGrid, money, user};
+use crate::declared::ticketing::orders::{EVENT, STARTS_MS, current_order, host};
+use crate::declared::ticketing::theatre::{Theatre, block, euros};
 
 fn at(ms: u64) -> Value {
     json!(Moment(Timestamp::from_millis(ms)))

@@ -17,11 +17,11 @@ use app_rules::{LEVEL_ORDER_TERMS, Moment, TicketId, UserId};
 use grid_core::{Slot, Timestamp};
 use serde_json::{Value, json};
 
-use crate::accounts::gifts::offer;
-use crate::accounts::profiles::{kinds, mails};
-use crate::test_grid::{TestGrid, user};
-use crate::ticketing::orders::{EVENT, STARTS_MS, current_order, host};
-use crate::ticketing::theatre::{Theatre, block, euros, row, section};
+use crate::declared::accounts::gifts::offer;
+use crate::declared::accounts::profiles::{kinds, mails};
+use crate::declared::test_grid::{TestGrid, user};
+use crate::declared::ticketing::orders::{EVENT, STARTS_MS, current_order, host};
+use crate::declared::ticketing::theatre::{Theatre, block, euros, row, section};
 
 pub(super) const HOUR_MS: u64 = 3_600_000;
 

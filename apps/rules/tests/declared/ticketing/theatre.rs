@@ -11,9 +11,9 @@ use grid_core::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::accounts::profiles::{mails, set_confirmed_email};
-use crate::test_grid::{TestGrid, euro, money, restored, user};
-use crate::ticketing::orders::{
+use crate::declared::accounts::profiles::{mails, set_confirmed_email};
+use crate::declared::test_grid::{TestGrid, euro, money, restored, user};
+use crate::declared::ticketing::orders::{
     EVENT, HOLD_MS, STARTS_MS, check_out, checkout_opened, current_order, host, payment_jobs,
 };
 

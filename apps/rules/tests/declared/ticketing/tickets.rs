@@ -10,8 +10,8 @@ use app_rules::{TicketId, UserId};
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, buy, grid_with_seats, host, rejection_of};
+use crate::declared::test_grid::{TestGrid, restored, user};
+use crate::declared::ticketing::orders::{EVENT, buy, grid_with_seats, host, rejection_of};
 
 /// Transfers a ticket, and returns its new ID.
 fn transfer_ticket(grid: &mut TestGrid, from: UserId, ticket_id: TicketId, to: UserId) -> TicketId {

@@ -3,8 +3,8 @@
 use app_rules::auctions::saleroom::{LotAct, LotEvent, LotState, Rejection};
 
 use super::{Expected, Lot, Sale};
-use crate::cases::{Case, PlantedBug};
-use crate::scenario::{LotSpec, ModelReply, Terms, WEEK_MS};
+use crate::saleroom_model::cases::{Case, PlantedBug};
+use crate::saleroom_model::scenario::{LotSpec, ModelReply, Terms, WEEK_MS};
 
 const LATE_MS: u64 = 500;
 const LATE_EXTENSION_MS: u64 = 30_000;

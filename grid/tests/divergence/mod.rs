@@ -2,17 +2,12 @@
 //!
 //! This is a single test, because the space's non-determinism depends on one process-wide flag.
 
-#[expect(
-    dead_code,
-    reason = "the support module is shared with the cluster tests"
-)]
-mod support;
-
 use std::time::Duration;
 
 use grid::{Divergence, OperationError, Read};
 use grid_config::NodeSettings;
-use support::{Cluster, Command, P0, far_deadline, request, until};
+
+use crate::support::{Cluster, Command, P0, far_deadline, request, until};
 
 /// The divergence, if any, of each node's replica of the partition.
 fn divergences(cluster: &Cluster) -> Vec<(u64, Option<Divergence>)> {

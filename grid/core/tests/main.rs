@@ -1,0 +1,5 @@
+//! The tests of the public interface.
+
+mod budgets;
+mod deprecated;
+mod partition;
