@@ -1,4 +1,7 @@
 //! One entry of the call table.
+//!
+//! A *call* is a command or query of the API, served over HTTP and WebSocket. Its `address` is its path parameters. *Stray* fields
+//! are those in a part of the request that the call does not read.
 
 use std::any::TypeId;
 use std::fmt;
@@ -29,7 +32,7 @@ use crate::protocol::unknown_fields::{FieldCheck, Purpose};
 use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
-/// A request's weight in the rate limits of its address and its user, in ordinary requests.
+/// A request's weight in the rate limits of its IP address and its user, in ordinary requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cost {
     One,
@@ -128,7 +131,8 @@ pub struct Call {
     pub cost: Cost,
     /// The size limit of the request's JSON.
     pub bytes_max: usize,
-    /// Whether its large fields stay text, which the handler checks. Such a request needs no check of its shape, and no thread.
+    /// Whether large fields stay JSON text, which the handler checks. Such a request skips the nesting check and the parsing
+    /// thread.
     pub(crate) has_raw_values: bool,
     /// The users who may send a large body, if `action` needs no role.
     pub guard: Option<&'static dyn BodyGuard>,
@@ -240,7 +244,7 @@ impl Call {
         self
     }
 
-    /// The call creates an entity with fixed terms.
+    /// The call creates an entity whose terms cannot be corrected later, so `check` may reject unknown fields.
     pub const fn creates(mut self, check: FieldCheck) -> Self {
         self.purpose = Purpose::Create(check);
         self.responds_201()
@@ -388,15 +392,15 @@ impl Call {
         sent.address(&self.address)
     }
 
-    fn named_parts<'a>(&'a self, address: &'a PathValues<'_>) -> Vec<(&'a str, &'a str)> {
-        let parts = self.address.iter().zip(address.iter().flatten());
+    fn named_path_values<'a>(&'a self, path_values: &'a PathValues<'_>) -> Vec<(&'a str, &'a str)> {
+        let parts = self.address.iter().zip(path_values.iter().flatten());
         parts
             .map(|(name, part)| (name.as_str(), part.as_str()))
             .collect()
     }
 
-    pub(super) fn invalid_id(&self, address: &PathValues<'_>) -> Failure {
-        let mut parts = self.named_parts(address).into_iter();
+    pub(super) fn invalid_id(&self, path_values: &PathValues<'_>) -> Failure {
+        let mut parts = self.named_path_values(path_values).into_iter();
         let invalid = parts.find(|(_, part)| Uuid::try_parse(part).is_err());
         Failure::bad_request(format!(
             "`{}` must be a UUID",
@@ -408,7 +412,7 @@ impl Call {
     pub(crate) fn check_stray(
         &self,
         by: Requester<'_>,
-        (address, sent): (&PathValues<'_>, RawRequest<'_>),
+        (path_values, sent): (&PathValues<'_>, RawRequest<'_>),
         stray: &str,
     ) -> Result<(), Failure> {
         let (known, denies_unknown) = self.known.get_or_init(|| {
@@ -422,9 +426,9 @@ impl Call {
         let (place, json, path) = match sent {
             RawRequest::Query(uri) => {
                 query = query_as_json(uri.query());
-                (Place::Query, query.as_str(), self.named_parts(address))
+                (Place::Query, query.as_str(), self.named_path_values(path_values))
             }
-            RawRequest::Body(json) => (Place::Body, json, self.named_parts(address)),
+            RawRequest::Body(json) => (Place::Body, json, self.named_path_values(path_values)),
             RawRequest::Data(json) => (Place::Data, json, Vec::new()),
             RawRequest::Message(json) => (Place::Envelope, json, Vec::new()),
         };
@@ -462,7 +466,7 @@ impl Call {
     pub fn begin<'a>(
         &'a self,
         (shared, by): (&'a Shared, Requester<'a>),
-        (address, sent): (&PathValues<'_>, RawRequest<'a>),
+        (path_values, sent): (&PathValues<'_>, RawRequest<'a>),
         fresh: Read,
     ) -> Result<Work<'a>, Failure> {
         let json = sent.json();
@@ -500,7 +504,7 @@ impl Call {
             fresh,
             coverage,
         };
-        let mut work = (self.begin)(self, context, address, sent)?;
+        let mut work = (self.begin)(self, context, path_values, sent)?;
         if second_factor::is_restricted(&by.caller) {
             work = work
                 .map(|done| done.map_err(second_factor::explain))

@@ -71,11 +71,11 @@ impl Call {
         serve: impl for<'a> Serve<'a, I, S, A>,
         read: fn(&Self, RawRequest<'_>) -> Decoded<S>,
     ) -> Self {
-        let begin: Box<StartFn> = Box::new(move |call, context, address, raw| {
-            let ids = I::read(address).ok_or_else(|| call.invalid_id(address))?;
+        let begin: Box<StartFn> = Box::new(move |call, context, path_values, raw| {
+            let ids = I::read(path_values).ok_or_else(|| call.invalid_id(path_values))?;
             let decoded = read(call, raw);
             let ignored = decoded.as_ref().ok().map(|(_, ignored)| ignored);
-            call.check_decoded(context.by, (address, raw), ignored)?;
+            call.check_decoded(context.by, (path_values, raw), ignored)?;
             let (request, ignored) = decoded?;
             // An `async` block that awaited this future would store it twice.
             let work = serve(context, ids, request);

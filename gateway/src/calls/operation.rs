@@ -1,8 +1,10 @@
-//! The steps that all client commands share, over HTTP and WebSocket. The commands are in the folder of their domain.
+//! Builds the command that a handler sends to the grid, for HTTP and WebSocket requests alike.
 //!
 //! A handler parses the request, finds the partition, gives the command its idempotency key and its fingerprint, and
 //! converts the reply to wire types. The fingerprint hashes the request, not the IDs that the gateway mints. Those IDs derive from
 //! the key, so that a retry goes to the same partition.
+//!
+//! The grid stores the *fingerprint* with the key, to detect an idempotency key that is reused for a different request.
 
 use bytes::Bytes;
 use grid::{CommandClass, EncodedCommand, REQUEST_LOG};
@@ -19,7 +21,7 @@ use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
 use crate::protocol::code::ErrorCode;
 
-/// A caller with the key they gave.
+/// A caller, with the idempotency key of their request if they sent one.
 #[derive(Clone, Copy, Debug)]
 pub struct Requester<'a> {
     pub caller: Caller,
@@ -31,12 +33,12 @@ impl Requester<'_> {
         self.caller.user
     }
 
-    /// The user whose own objects are marked in responses.
+    /// The user for whom a response is personalised, for example by marking their bids; `None` if the caller is anonymous.
     pub fn viewer(&self) -> Option<UserId> {
         (!self.caller.is_anonymous).then_some(self.caller.user)
     }
 
-    /// The viewer, if their roles let them see the private fields of the entities that they host.
+    /// The viewer, if their roles let them host (organise) entities, and so see the private fields of their own.
     pub fn hosting_viewer(&self) -> Option<UserId> {
         self.viewer().filter(|_| self.caller.may_host())
     }
@@ -46,7 +48,7 @@ impl Requester<'_> {
     }
 }
 
-/// An id that follows from the command's key: a retry mints the same one.
+/// Pseudorandom bits derived from the idempotency key, so that a retry gets the same ones. `purpose` separates a command's IDs.
 pub fn derived_bits(key: CommandKey, purpose: &[u8]) -> u128 {
     key.subkey(purpose).key.0
 }
@@ -55,7 +57,8 @@ pub fn derived_id(key: CommandKey, purpose: &[u8]) -> Uuid {
     uuid::Builder::from_random_bytes(derived_bits(key, purpose).to_be_bytes()).into_uuid()
 }
 
-/// A command on its way to the grid, with its partition and its idempotency key.
+/// A builder for a command's partition, idempotency key and fingerprint. `text`, `json`, `id` and `number` each add one part of the
+/// request to the fingerprint.
 ///
 /// The fingerprint covers the caller and each part of the request with its length, so that no two requests have the same bytes.
 pub struct Operation {
@@ -67,6 +70,7 @@ pub struct Operation {
 }
 
 impl Operation {
+    /// Starts a command for the partition of `entity`. `name` is part of the fingerprint, so it must never change.
     pub fn new(grid: &Grid, key: CommandKey, name: &str, entity: Uuid) -> Self {
         let operation = Self {
             key,
@@ -83,7 +87,7 @@ impl Operation {
         Self::new(grid, key, name, entity).text(canonical)
     }
 
-    /// Acts on an existing entity.
+    /// Starts a command to an existing entity, whose ID is part of the fingerprint.
     pub fn on(
         grid: &Grid,
         requester: Requester<'_>,
@@ -93,6 +97,7 @@ impl Operation {
         Ok(Self::new(grid, requester.key(grid)?, name, entity).id(entity))
     }
 
+    /// Marks the command as one that finishes earlier work, so that it may use the capacity reserved for that under overload.
     pub fn draining(mut self) -> Self {
         self.class = CommandClass::Draining;
         self
@@ -135,13 +140,14 @@ impl Operation {
         }
     }
 
-    /// Runs a command of the platform's own domains.
+    /// Runs a platform command, such as one for a unit or a space, as opposed to a command of a built-in application.
     pub(crate) async fn execute(
         self,
         grid: &Grid,
         by: Actor,
         command: Command,
     ) -> Result<Done, Failure> {
+        // Commands are counted per entity; "other" is the entity's kind in those statistics.
         grid.command_counts.add(command.entity(by.user), "other");
         let body = grid
             .client
@@ -152,6 +158,7 @@ impl Operation {
         reply
             .into_content()
             .inspect(|done| {
+                // A transient reply only asks for a retry. After any other, later errors must not claim that nothing was done.
                 if !matches!(done, Done::Units(reply) if reply.is_transient()) {
                     effects::record();
                 }

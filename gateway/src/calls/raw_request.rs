@@ -61,19 +61,19 @@ impl<'a> RawRequest<'a> {
         })
     }
 
-    /// Also returns the ignored fields, and rejects those that look like typos. A message has the fields of `address` too.
+    /// Parses the request, lists its ignored fields, and rejects likely typos. A message may also have the fields in `path_params`.
     pub(super) fn read_all<T: DeserializeOwned + JsonSchema>(
         self,
         purpose: Purpose,
-        address: &[String],
+        path_params: &[String],
     ) -> Result<(T, Vec<String>), Failure> {
-        let is_expected = |name: &str| self.is_expected(name, address);
+        let is_expected = |name: &str| self.is_expected(name, path_params);
         unknown_fields::read(self.json(), purpose, &is_expected).map_err(Failure::bad_request)
     }
 
     /// Whether a field that the request's type lacks belongs to the path parameters or the envelope.
-    fn is_expected(self, name: &str, address: &[String]) -> bool {
-        let is_path_param = address.iter().any(|field| field == name);
+    fn is_expected(self, name: &str, path_params: &[String]) -> bool {
+        let is_path_param = path_params.iter().any(|field| field == name);
         match self {
             Self::Query(_) | Self::Body(_) => false,
             Self::Data(_) => is_path_param,

@@ -1,4 +1,10 @@
 //! Dispatches WebSocket messages: rate limiting, authorisation, and starting each request.
+//!
+//! A client subscribes to an entity's topic, or to the entries of a space (a *watch*). A *take* removes or leases an entry of a
+//! space, and may wait for one. The *outlet* holds the connection's subscriptions and queued events.
+//!
+//! An entity of a deployed unit has an [`Address`]: `unit/type/id` and a routing key, which is also its topic's ID. The key differs
+//! if the type is *grouped*, that is, if it stores related entities in one partition.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,24 +39,25 @@ use crate::units::subscription;
 pub(super) struct TopicRequest {
     id: Option<Box<str>>,
     topic: Topic,
-    /// For a unit's entity: its topics in a plain and in a grouped type. The gateway may not know yet which applies.
-    candidates: Vec<Topic>,
+    /// For a unit's entity: its topic if its type is ungrouped, and if it is grouped. The gateway may not know yet which applies.
+    possible_topics: Vec<Topic>,
     /// `None` to unsubscribe.
-    options: Option<Options>,
+    options: Option<SubscribeOptions>,
 }
 
-enum Options {
+enum SubscribeOptions {
+    /// The update rate, the call that authorises the subscriber (only for a unit's entity), and the cursor to resume from.
     Entity(Pace, Option<Box<units::Call>>, ResumeRequest),
     Space(Box<WatchRequest>),
 }
 
-fn unit_topic(of: &Address) -> Topic {
-    Topic::Declared(units::TOPIC, of.key)
+fn unit_topic(entity: &Address) -> Topic {
+    Topic::Declared(units::TOPIC, entity.key)
 }
 
-fn candidates(plain: Option<&Address>) -> Vec<Topic> {
+fn possible_topics(ungrouped: Option<&Address>) -> Vec<Topic> {
     let both =
-        plain.map(|plain| vec![unit_topic(plain), unit_topic(&plain.clone().into_grouped())]);
+        ungrouped.map(|ungrouped| vec![unit_topic(ungrouped), unit_topic(&ungrouped.clone().into_grouped())]);
     both.unwrap_or_default()
 }
 
@@ -91,30 +98,30 @@ impl Session {
                 entity,
             } => {
                 let resume = ResumeRequest { from, epoch };
-                let candidates = candidates(entity.as_deref());
-                let watch = entity.map(|entity| subscription(&self.shared, *entity, &self.caller));
-                let watch = match watch.transpose() {
-                    Ok(watch) => watch,
+                let possible_topics = possible_topics(entity.as_deref());
+                let watch_call = entity.map(|entity| subscription(&self.shared, *entity, &self.caller));
+                let watch_call = match watch_call.transpose() {
+                    Ok(watch_call) => watch_call,
                     Err(failure) => return self.reject(kind, envelope.id, failure),
                 };
-                let topic = watch.as_ref().map_or(topic, |watch| unit_topic(&watch.to));
+                let topic = watch_call.as_ref().map_or(topic, |watch_call| unit_topic(&watch_call.to));
                 self.handle_topic_request(TopicRequest {
                     id: envelope.id.map(Box::from),
                     topic: topic.of(self.caller.user.0),
-                    candidates,
-                    options: Some(Options::Entity(pace, watch, resume)),
+                    possible_topics,
+                    options: Some(SubscribeOptions::Entity(pace, watch_call, resume)),
                 });
             }
             Request::Watch(request) => self.handle_topic_request(TopicRequest {
                 id: envelope.id.map(Box::from),
                 topic: request.topic,
-                candidates: Vec::new(),
-                options: Some(Options::Space(request)),
+                possible_topics: Vec::new(),
+                options: Some(SubscribeOptions::Space(request)),
             }),
             Request::Unsubscribe { topic, entity } => self.handle_topic_request(TopicRequest {
                 id: envelope.id.map(Box::from),
                 topic: topic.of(self.caller.user.0),
-                candidates: candidates(entity.as_deref()),
+                possible_topics: possible_topics(entity.as_deref()),
                 options: None,
             }),
             Request::Call(call_message) if take::may_wait(call_message) => {
@@ -129,6 +136,7 @@ impl Session {
                     Ok(permit) => permit,
                     Err(failure) => return self.reject(kind, envelope.id, failure),
                 };
+                // Further messages follow the reply of such a call, and arrive through the connection's inbox.
                 if let Some(new_inbox) = call_message.call.inbox {
                     let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));
                     inbox.enter(call_message.raw(), (self.caller.user, self.connection_id));
@@ -153,9 +161,9 @@ impl Session {
         }
     }
 
-    fn start_waiting_take(&mut self, envelope: &Envelope<'_>, sent: CallMessage<'_>, bytes: usize) {
-        let failure = if bytes > sent.call.bytes_max {
-            let text = format!("a take has at most {} bytes", sent.call.bytes_max);
+    fn start_waiting_take(&mut self, envelope: &Envelope<'_>, call_message: CallMessage<'_>, bytes: usize) {
+        let failure = if bytes > call_message.call.bytes_max {
+            let text = format!("a take has at most {} bytes", call_message.call.bytes_max);
             Failure::new(ErrorCode::MessageTooLarge, text)
         } else if self.waiting_takes() >= TAKES_PER_CONNECTION_MAX {
             let text = format!(
@@ -170,7 +178,7 @@ impl Session {
             let work = work::waiting_take(
                 Arc::clone(&self.shared),
                 self.caller,
-                OwnedCall::new(envelope, sent),
+                OwnedCall::new(envelope, call_message),
             );
             return self.watches().takes.push(Box::pin(work));
         };
@@ -251,12 +259,12 @@ impl Session {
 
     /// Opens a unit's subscription again, under the key that its entity has turned out to have.
     pub(super) fn resubscribe(&mut self, retry: work::Resubscribe) {
-        self.unsubscribe(retry.from);
+        self.unsubscribe(retry.wrong_topic);
         self.handle_topic_request(TopicRequest {
             id: retry.id,
-            topic: unit_topic(&retry.watch.to),
-            candidates: Vec::new(),
-            options: Some(Options::Entity(retry.pace, Some(retry.watch), retry.resume)),
+            topic: unit_topic(&retry.watch_call.to),
+            possible_topics: Vec::new(),
+            options: Some(SubscribeOptions::Entity(retry.pace, Some(retry.watch_call), retry.resume)),
         });
         self.resume_topic_requests();
     }
@@ -271,17 +279,17 @@ impl Session {
     /// A topic's requests run one after another, so that each gets its own answer and the last one decides.
     fn handle_topic_request(&mut self, request: TopicRequest) {
         let is_opening = |topic: &Topic| self.outlet.is_opening(*topic);
-        if is_opening(&request.topic) || request.candidates.iter().any(is_opening) {
+        if is_opening(&request.topic) || request.possible_topics.iter().any(is_opening) {
             return self.deferred.push(request);
         }
         let TopicRequest {
             id,
             topic,
-            candidates,
+            possible_topics,
             options,
         } = request;
         let Some(options) = options else {
-            for topic in candidates.into_iter().chain([topic]) {
+            for topic in possible_topics.into_iter().chain([topic]) {
                 if self.outlet.contains(topic) {
                     self.unsubscribe(topic);
                 }
@@ -294,9 +302,9 @@ impl Session {
             let failure = Failure::bad_request("too many subscriptions on one connection");
             return self.reject(RequestKind::Subscribe, id.as_deref(), failure);
         }
-        let (pace, watch, resume) = match options {
-            Options::Entity(pace, watch, resume) => (pace, watch, resume),
-            Options::Space(request) => {
+        let (pace, watch_call, resume) = match options {
+            SubscribeOptions::Entity(pace, watch_call, resume) => (pace, watch_call, resume),
+            SubscribeOptions::Space(request) => {
                 self.watches().stop(topic);
                 let work = work::watch(Arc::clone(&self.shared), self.caller, id, *request);
                 return self.in_flight.push(Box::pin(work));
@@ -309,7 +317,7 @@ impl Session {
             outlet: Arc::clone(&self.outlet),
             request_id: id,
             pace,
-            watch,
+            watch_call,
         };
         let shared = Arc::clone(&self.shared);
         let work = work::subscribe(shared, subscriber, topic, resume);
@@ -318,8 +326,9 @@ impl Session {
 
     /// Notifies the client of subscriptions whose feed has become stale. Returns whether there were any.
     ///
-    /// Every client acts on a `goodbye`, so that is used unless it would interrupt other partitions' subscriptions. After an error
-    /// the subscription stays, so that a client which ignores the error still gets each event when the feed returns.
+    /// All clients reconnect after a `goodbye`, so the connection is closed unless it has healthy subscriptions or waiting takes.
+    /// Otherwise each stale subscription gets an error but stays open, so that a client which ignores the error still gets each
+    /// event when the feed recovers.
     pub(super) fn report_stale_topics(&mut self) -> bool {
         let hub = &self.shared.hub;
         let is_stale = |topic: Topic| hub.is_stale(hub.grid.layout.partition_of(topic.id()));
@@ -332,7 +341,7 @@ impl Session {
             self.outlet.end(EndReason::Stale);
             return true;
         }
-        // Without a delay, so that the client's new request does not cross with events of the returning feed.
+        // The retry delay is 0, so that the client's new subscribe request does not race with events of the recovered feed.
         let failure = stale_failure(0);
         for (topic, id) in stale {
             self.socket

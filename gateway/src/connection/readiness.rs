@@ -23,7 +23,7 @@ const FAULT_SPAN_MIN: Duration = Duration::from_millis(900);
 const FAULT_RETENTION: Duration = Duration::from_secs(60);
 /// How long the gateway stays unready after its last fault, so that a flapping link does not keep drawing clients.
 const COOLDOWN: Duration = Duration::from_secs(10);
-/// The same, if the fault has come back after the gateway's return.
+/// The cooldown if a fault recurs after the gateway has become ready again.
 const RELAPSE_COOLDOWN: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]

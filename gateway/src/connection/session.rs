@@ -66,6 +66,7 @@ pub(super) struct Session {
     /// Whether the last poll postponed its write. No write is postponed twice.
     has_yielded: bool,
     pub(super) inbox: Option<Box<dyn Inbox>>,
+    /// Subscriptions to spaces, and `space_take` requests that wait for an entry. Allocated on first use.
     pub(super) watches: Option<Box<Watches>>,
     messages: TokenBucket,
     opened: Instant,

@@ -1,6 +1,8 @@
 //! A connection's watches and waiting takes. They last long, so they do not count among its requests in flight.
 //!
 //! Each watch has its own task, which waits while the client does not read.
+//!
+//! A *watch* is a subscription to the entries of a space. A *take* removes or leases one such entry.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +21,7 @@ use crate::spaces::watch::{BACKLOG_BYTES_MAX, Outgoing, Reader, Watch};
 use crate::topics::{EndReason, Outlet};
 
 pub(super) const TAKES_PER_CONNECTION_MAX: usize = 4_096;
-/// The messages of all watches that are ready for the socket.
+/// The limit on messages, of all watches together, that wait to be moved to the socket.
 const READY_MESSAGES_MAX: usize = 4;
 
 pub(super) struct Watches {
@@ -51,7 +53,7 @@ impl Watches {
         shared.tasks.spawn_until_stop(work);
     }
 
-    /// No further message of the watch is sent.
+    /// Cancels a watch, and discards its unsent messages.
     pub(super) fn stop(&mut self, topic: Topic) {
         self.running.remove(&topic);
     }

@@ -1,4 +1,7 @@
 //! Runs a parsed WebSocket request and produces its reply.
+//!
+//! Each request is a future that the connection's task polls, and ends in a [`WorkOutcome`] for that task to apply. A *watch* is a
+//! subscription to the entries of a space. A *take* removes or leases such an entry, and may wait for one.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -40,7 +43,7 @@ const LONG_RESPONSE_BYTES_MAX: usize = 128 << 10;
 pub(crate) enum WorkOutcome {
     /// A serialised reply to send.
     Reply(Frame),
-    /// A subscription is open, or failed to open.
+    /// A subscription is open, with its first messages, or failed to open, with the serialised error reply.
     Opened {
         topic: Topic,
         result: Result<Opening, Bytes>,
@@ -55,14 +58,15 @@ pub(crate) enum WorkOutcome {
     },
 }
 
-/// A subscription that was tried under the wrong key, because the gateway did not know whether the entity's type is grouped.
+/// A subscription to a unit's entity that must be retried under another routing key. The key depends on whether the entity's type
+/// is *grouped* (stores related entities in one partition), which the gateway did not know.
 #[derive(Debug)]
 pub(crate) struct Resubscribe {
-    pub(super) from: Topic,
+    pub(super) wrong_topic: Topic,
     pub(super) id: Option<Box<str>>,
     pub(super) pace: Pace,
-    /// With the right key.
-    pub(super) watch: Box<units::Call>,
+    /// The call that authorises the subscriber, with the corrected routing key.
+    pub(super) watch_call: Box<units::Call>,
     pub(super) resume: ResumeRequest,
 }
 
@@ -108,7 +112,8 @@ pub(crate) async fn waiting_take(
 /// The concurrency limit within a batch for callers without a staff role. Each running call takes a few KiB.
 const PUBLIC_CALLS_AT_A_TIME: usize = 32;
 
-/// Runs a batch's commands concurrently, and returns their replies in one message.
+/// Runs a batch's commands concurrently, and returns their replies in one message. An `Err` in `calls` is the error reply of a
+/// command that was already rejected.
 pub(crate) async fn batch(
     shared: Arc<Shared>,
     caller: Caller,
@@ -125,7 +130,7 @@ pub(crate) async fn batch(
     for part in calls.chunks(at_a_time) {
         let mut running = Vec::with_capacity(part.len());
         for call in part {
-            running.push(batched(&shared, &caller, call, &read_bytes));
+            running.push(run_batched_call(&shared, &caller, call, &read_bytes));
         }
         answers.extend(futures_util::future::join_all(running).await);
     }
@@ -134,7 +139,8 @@ pub(crate) async fn batch(
     WorkOutcome::Reply(message::batch_reply(id.as_deref(), &answers))
 }
 
-async fn batched<'a>(
+/// `read_bytes` is the total size of the space entries that the batch has read so far, which is limited.
+async fn run_batched_call<'a>(
     shared: &Arc<Shared>,
     caller: &Caller,
     request: &'a Result<OwnedCall, Bytes>,
@@ -151,6 +157,7 @@ async fn batched<'a>(
     }
 }
 
+/// Wraps [`begin`] in logging, tracing and [`effects`] tracking, which reports an unknown outcome if a call is partly applied.
 fn start<'a>(
     shared: &'a Arc<Shared>,
     caller: &Caller,
@@ -158,9 +165,9 @@ fn start<'a>(
 ) -> impl Future<Output = Result<CallResult, Failure>> + use<'a> {
     let message = call.message();
     let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = call.id(), kind = message.call.name);
-    let begun = match call.strays.is_empty() {
+    let begun = match call.unread_fields.is_empty() {
         true => span.in_scope(|| begin(shared, (caller, call.key()), message)),
-        false => Ok(begin_with_strays(shared, *caller, call)),
+        false => Ok(check_fields_and_begin(shared, *caller, call)),
     };
     let work: Work<'a> = match traced(shared, message.call.name, call.traceparent(), begun) {
         Ok(work) if span.is_disabled() => work,
@@ -193,7 +200,7 @@ fn reply(
     }
 }
 
-/// Wraps a sampled call in its span. Other calls stay as they are, and their futures as small.
+/// Wraps a call in a trace span if it is sampled. Other calls are returned unchanged, so their futures do not grow.
 fn traced<'a>(
     shared: &Shared,
     call: &'static str,
@@ -217,17 +224,20 @@ fn traced<'a>(
     })))
 }
 
-fn begin_with_strays<'a>(shared: &'a Arc<Shared>, caller: Caller, call: &'a OwnedCall) -> Work<'a> {
+/// Like [`begin`], but first checks the fields that were sent where the call does not read them, such as outside `data`.
+fn check_fields_and_begin<'a>(shared: &'a Arc<Shared>, caller: Caller, call: &'a OwnedCall) -> Work<'a> {
     Box::pin(async move {
         let (message, key) = (call.message(), call.key());
-        for stray in &call.strays {
+        for fields in &call.unread_fields {
+            // A message has no URL, and so no path values.
             let request = (message.call, &[None, None], message.raw());
-            strays::check((shared, Requester { caller, key }), request, stray).await?;
+            strays::check((shared, Requester { caller, key }), request, fields).await?;
         }
         begin(shared, (&caller, key), message)?.await
     })
 }
 
+/// Starts the call's handler. A large message must first reserve memory. `key` is the client's idempotency key.
 fn begin<'a>(
     shared: &'a Arc<Shared>,
     (caller, key): (&Caller, Option<&'a str>),
@@ -237,20 +247,20 @@ fn begin<'a>(
 
     let by = Requester { caller, key };
     let json = raw.json().as_bytes();
-    // `begin` rejects a message that is too long for its call without parsing it.
+    // `Call::begin` rejects a message that is too long for its call without parsing it.
     if json.len() <= SMALL_BYTES_MAX || call.has_raw_values || json.len() > call.bytes_max {
         let mut buffer = [0; _];
-        let address = call_message.address(&mut buffer)?;
-        return call.begin((shared, by), (&address, raw), Read::Linearizable);
+        let path_values = call_message.address(&mut buffer)?;
+        return call.begin((shared, by), (&path_values, raw), Read::Linearizable);
     }
-    let address = call.path_params_in(raw)?;
-    let form: fn(&str) -> RawRequest<'_> = match raw {
+    let path_values = call.path_params_in(raw)?;
+    let as_raw_request: fn(&str) -> RawRequest<'_> = match raw {
         RawRequest::Message(_) => |json| RawRequest::Message(json),
         _ => |json| RawRequest::Data(json),
     };
     Ok(Box::pin(async move {
-        let admitted = LargeRequest::admit((shared, by), (call, &address), (json, json.len()));
-        admitted.await?.run(json.to_vec(), form).await
+        let admitted = LargeRequest::admit((shared, by), (call, &path_values), (json, json.len()));
+        admitted.await?.run(json.to_vec(), as_raw_request).await
     }))
 }
 
@@ -275,7 +285,7 @@ pub(crate) async fn renew(
     }
 }
 
-/// The entity's address by the current manifest, if that differs.
+/// The entity's name and routing key according to its unit's current manifest; `None` if the key is unchanged or unknown.
 async fn corrected_address(shared: &Shared, to: &Address, since: Instant) -> Option<Address> {
     let grouped = shared.units.is_grouped(&shared.grid, to, since.into_std());
     let grouped = grouped.await.ok()??;
@@ -295,9 +305,9 @@ pub(crate) async fn watch(
         .metrics
         .finished(RequestKind::Subscribe, &result, started.elapsed());
     match result {
-        Ok(watch) => {
+        Ok(opened) => {
             let reply = message::reply(id.as_deref(), &json!({"topic_id": topic.id()}));
-            WorkOutcome::Watching(Box::new(watch), reply)
+            WorkOutcome::Watching(Box::new(opened), reply)
         }
         Err(failure) => WorkOutcome::Opened {
             topic,
@@ -319,15 +329,15 @@ pub(crate) async fn subscribe(
             failure.code,
             ErrorCode::Forbidden | ErrorCode::Unauthenticated
         )
-        && let Some(mut watch) = subscriber.watch
-        && let Some(to) = corrected_address(&shared, &watch.to, started).await
+        && let Some(mut watch_call) = subscriber.watch_call
+        && let Some(to) = corrected_address(&shared, &watch_call.to, started).await
     {
-        watch.to = to;
+        watch_call.to = to;
         return WorkOutcome::Resubscribe(Box::new(Resubscribe {
-            from: topic,
+            wrong_topic: topic,
             id: subscriber.request_id,
             pace: subscriber.pace,
-            watch,
+            watch_call,
             resume,
         }));
     }

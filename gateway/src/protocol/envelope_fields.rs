@@ -97,6 +97,7 @@ impl<'a> Fields<'a> {
             self.key.is_some(),
             self.traceparent.is_some(),
         ];
+        // The 2 counts `type` and the payload.
         has_payload && self.count == 2 + optional.into_iter().map(usize::from).sum::<usize>()
     }
 }

@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::text::Text;
 
-/// Longer values are the same only if their text is, so that a comparison builds no large tree.
+/// Longer values are compared as text, so that a comparison builds no large JSON tree.
 const COMPARED_BYTES_MAX: usize = 4 << 10;
 
 /// The names of a request's fields, each with its default as JSON.

@@ -12,8 +12,8 @@ pub(crate) struct OwnedCall {
     /// The places in `text` of the JSON, the request ID, the idempotency key and the trace context.
     parts: [Option<Range<u32>>; 4],
     without_json: CallMessage<'static>,
-    /// See [`Envelope::strays`].
-    pub(crate) strays: Vec<Arc<str>>,
+    /// JSON objects with the fields that were sent where the call does not read them.
+    pub(crate) unread_fields: Vec<Arc<str>>,
 }
 
 impl OwnedCall {
@@ -34,7 +34,7 @@ impl OwnedCall {
             text: text.into(),
             parts,
             without_json,
-            strays: envelope.strays.clone(),
+            unread_fields: envelope.unread_fields.clone(),
         }
     }
 

@@ -1,4 +1,7 @@
 //! Parses the WebSocket messages from client to server.
+//!
+//! The *envelope* is a message's top level: `type`, `id`, the idempotency `key` and so on. A call's own fields are in `data`, or,
+//! in a *flat* message, beside `type`.
 
 use std::sync::Arc;
 
@@ -120,7 +123,7 @@ pub struct Envelope<'a> {
     pub(crate) traceparent: Option<&'a str>,
     pub request: Request<'a>,
     /// JSON objects with the fields that were sent for a call, but not where it reads them. Usually there are none.
-    pub(crate) strays: Vec<Arc<str>>,
+    pub(crate) unread_fields: Vec<Arc<str>>,
 }
 
 /// A malformed message.
@@ -164,8 +167,8 @@ impl<'a> Envelope<'a> {
         let request = fields
             .request(text, table)
             .map_err(|reason| BadMessage { id, reason })?;
-        let strays = match &request {
-            Request::Call(call_message) => fields.strays(text, call_message.is_flat),
+        let unread_fields = match &request {
+            Request::Call(call_message) => fields.unread_fields(text, call_message.is_flat),
             _ => Vec::new(),
         };
         Ok(Self {
@@ -173,7 +176,7 @@ impl<'a> Envelope<'a> {
             traceparent: fields.traceparent(),
             key: fields.key,
             request,
-            strays,
+            unread_fields,
         })
     }
 }
@@ -265,21 +268,22 @@ impl<'a> Fields<'a> {
     }
 
     /// The fields beside `type`, unless the call reads them there, and a `data` that no call reads.
-    fn strays(&self, message: &str, is_flat: bool) -> Vec<Arc<str>> {
+    fn unread_fields(&self, message: &str, is_flat: bool) -> Vec<Arc<str>> {
         let raw = [self.id, self.traceparent, self.data]
             .into_iter()
             .flatten()
             .count();
+        // The 1 counts `type`.
         let expected =
             1 + raw + usize::from(self.key.is_some()) + usize::from(self.calls.is_some());
-        let mut strays = Vec::new();
+        let mut unread_fields = Vec::new();
         if self.dry_run.is_some() || (!is_flat && self.count > expected) {
-            strays.push(misplaced::without(message, &ENVELOPE_FIELDS).into());
+            unread_fields.push(misplaced::without(message, &ENVELOPE_FIELDS).into());
         }
         if let Some(data) = self.data.filter(|_| is_flat || self.calls.is_some()) {
-            strays.push(data.get().into());
+            unread_fields.push(data.get().into());
         }
-        strays
+        unread_fields
     }
 
     /// The calls of a batch. One without a key gets a key from the batch's and its own position, because a retry may have new
@@ -290,11 +294,11 @@ impl<'a> Fields<'a> {
         table: &'static CallTable,
     ) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
         let mut calls = batch(required(self.calls.as_deref(), "calls")?, table)?;
-        let strays = self.strays(message, false);
+        let unread_fields = self.unread_fields(message, false);
         let is_key_taken = calls.iter().flatten().any(|call| call.key == self.key);
         for (position, call) in calls.iter_mut().enumerate() {
             let Ok(call) = call else { continue };
-            call.strays.extend_from_slice(&strays);
+            call.unread_fields.extend_from_slice(&unread_fields);
             call.traceparent = call.traceparent.or(self.traceparent());
             if let (None, Some(key)) = (&call.key, &self.key) {
                 check_key(key.as_str()).map_err(|failure| failure.message)?;

@@ -1,4 +1,4 @@
-//! The messages that begin and end the watch of a space.
+//! Parses the messages that begin and end a *watch*: a subscription to the entries of a space that match a filter.
 
 use processing_unit::units::spaces::Filter;
 use processing_unit::units::{SPACE_TOPIC, check_name};

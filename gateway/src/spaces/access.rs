@@ -37,7 +37,7 @@ pub(super) async fn fetch(
             "spaces need a finished upgrade (grid upgrade finish)",
         ));
     }
-    let known = match shared
+    let cached_unit = match shared
         .units
         .fetch_any(&shared.grid, name, PartitionId(0))
         .await
@@ -50,22 +50,22 @@ pub(super) async fn fetch(
         }
         other => other?,
     };
-    let space = known.space.clone();
+    let space = cached_unit.space.clone();
     Ok((
-        known,
+        cached_unit,
         space.ok_or_else(|| no_space(name, "a deployed unit has this name"))?,
     ))
 }
 
 fn cached(shared: &Shared, name: &str) -> Option<(Arc<CachedUnit>, Arc<Space>)> {
-    let known = shared.units.cached(name)?;
-    known.space.clone().map(|space| (known, space))
+    let cached_unit = shared.units.cached(name)?;
+    cached_unit.space.clone().map(|space| (cached_unit, space))
 }
 
 /// A caller who was admitted to a space.
 #[derive(Clone, Debug)]
 pub(crate) struct Access {
-    known: Arc<CachedUnit>,
+    cached_unit: Arc<CachedUnit>,
     /// The cached definition, which may be out of date.
     pub(super) space: Arc<Space>,
     pub(super) caller: spaces::Caller,
@@ -107,7 +107,7 @@ impl Access {
         user: UserId,
         name: &str,
     ) -> Result<Self, Failure> {
-        let (known, space) = match cached(shared, name).filter(|(known, _)| known.is_recent()) {
+        let (cached_unit, space) = match cached(shared, name).filter(|(cached_unit, _)| cached_unit.is_recent()) {
             Some(found) => found,
             None => Box::pin(fetch(shared, name)).await?,
         };
@@ -117,7 +117,7 @@ impl Access {
             is_open: true,
         };
         Ok(Self {
-            known,
+            cached_unit,
             space,
             caller,
             user,
@@ -128,7 +128,7 @@ impl Access {
     fn admit(
         shared: &Shared,
         by: &Caller,
-        (known, space): (Arc<CachedUnit>, Arc<Space>),
+        (cached_unit, space): (Arc<CachedUnit>, Arc<Space>),
         permission: Permission,
     ) -> Result<Self, Failure> {
         let (user, roles, own_roles) = identity(shared, by, &space.name)?;
@@ -136,7 +136,7 @@ impl Access {
         let admitted = space.admit(permission, roles, &own_roles, !is_open);
         admitted.map_err(|message| failure_of(Code::Forbidden.with(message), roles))?;
         Ok(Self {
-            known,
+            cached_unit,
             space,
             caller: spaces::Caller {
                 roles,
@@ -182,13 +182,13 @@ impl Access {
             Action::Batch(all) => all.iter().map(bytes_of).sum(),
             Action::Take(_) => 0,
         };
-        let result = match charge(shared, caller, &self.known, bytes).await {
+        let result = match charge(shared, caller, &self.cached_unit, bytes).await {
             Ok(()) => self.send(shared, key, command).await,
             Err(exceeded) => Err(exceeded),
         };
         // Refresh after the command: waiting before it would let the connection's later commands overtake it.
-        if !self.known.is_recent() {
-            Box::pin(refresh_quotas(shared, &self.known, partition)).await;
+        if !self.cached_unit.is_recent() {
+            Box::pin(refresh_quotas(shared, &self.cached_unit, partition)).await;
         }
         result
     }
@@ -311,7 +311,7 @@ impl Access {
             Some(Code::Busy | Code::MemoryFull) => OutcomeLabel::Busy,
             Some(_) => OutcomeLabel::Rejected,
         };
-        self.known.count_call(kind, label);
+        self.cached_unit.count_call(kind, label);
         result.map_err(|rejection| failure_of(rejection, self.caller.roles))
     }
 }

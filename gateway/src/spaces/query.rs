@@ -179,6 +179,7 @@ struct Search<'a> {
     shared: &'a Shared,
     access: &'a Access,
     coverage: Coverage,
+    /// One routing key for each partition to query.
     homes: Vec<Uuid>,
     filter: Filter,
     reverse: bool,

@@ -1,4 +1,4 @@
-//! The partitions and the index that a watch or a take follows.
+//! Finds the partitions and the index range in which a subscription or a `space_take` request can have matching entries.
 
 use grid_core::{PartitionId, SlotLayout};
 use processing_unit::units::spaces::{Filter, Plan};
@@ -9,7 +9,7 @@ use super::errors::failure_of;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// The partition of a key or a group, and all partitions that can have matches.
+/// Returns the sole partition if the request has a routing key (`route`), and the list of partitions that can have matches.
 pub(super) fn partitions_of(
     layout: SlotLayout,
     route: Option<Uuid>,

@@ -1,4 +1,4 @@
-//! The call `space_take`.
+//! The call `space_take`, which removes or leases the first matching entry of a space, like a consumer of a job queue.
 //!
 //! A take over all partitions first reads each one's next entry, and sends its command to the best. If there is none, it waits in a
 //! [queue](crate::topics::takers) of this gateway. All attempts share the idempotency key, and the end of the wait never cancels a
@@ -129,6 +129,7 @@ enum Attempt {
     Incomplete(Failure),
 }
 
+/// One authorised take request.
 struct Taker<'a> {
     shared: &'a Shared,
     by: Requester<'a>,
@@ -226,7 +227,7 @@ impl<'a> Taker<'a> {
             None => Box::pin(self.open_queue(&name)).await?,
         };
         if !is_idle && !is_incomplete {
-            queue.note_search();
+            queue.record_empty_search();
         }
         loop {
             let turn = tokio::select! {
@@ -335,7 +336,7 @@ impl<'a> Taker<'a> {
         })
     }
 
-    /// Also returns the failure of a partition that has not answered.
+    /// Sorts the partitions by their first matching entry, lowest first. Also returns the failure of one that has not answered.
     async fn rank(&self, mut deadline: Instant) -> Result<(Vec<Offer>, Option<Failure>), Failure> {
         let mut peeks = FuturesUnordered::new();
         for &partition in &self.partitions {
@@ -385,6 +386,7 @@ impl<'a> Taker<'a> {
         })
     }
 
+    /// Sends the take command. With `will_retry`, a miss is not stored under the idempotency key, so a later attempt can succeed.
     fn send(&self, partition: PartitionId, will_retry: bool) -> Pending<'_, Attempt> {
         Box::pin(async move {
             // A revocation closes WebSockets, but not a waiting HTTP request.

@@ -1,4 +1,7 @@
-//! Converts change events into the events of topics.
+//! Converts the change events of a partition's feed into WebSocket messages for subscribers.
+//!
+//! A *topic* is what a client subscribes to, such as one auction. The codec finds an event's topic, and serialises the event once
+//! as a [`RingEvent`], which is both delivered and cached for clients that resume.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -13,11 +16,13 @@ use super::subscription::{Delivery, IfSlow};
 use super::units::event_message;
 use crate::protocol::topic::{OWN, Topic};
 
-/// A batch of the feed with the sequence numbers of its events. A complete batch has none, and counts from 0.
+/// The change events of one log entry, and each one's sequence number within that entry. The numbers are needed if the feed has
+/// filtered out some events. Otherwise the list is empty, and the events count from 0.
 pub type NumberedBatch = (Arc<dyn Batch>, Vec<u32>);
 
 /// Routes and serialises the application's change events. The gateway handles those of deployed units itself.
 pub trait EventCodec: Debug + Sync {
+    /// The application's state machine, which extracts the change events from a type-erased batch.
     fn kind(&self) -> &'static dyn UnitKind;
 
     /// The topic of an event that declares no audience.
@@ -30,11 +35,13 @@ pub trait EventCodec: Debug + Sync {
         false
     }
 
+    /// Serialises an event; `None` if subscribers get no message for it.
     fn encode(&self, _: &dyn AnyChange, _: EventContext) -> Option<RingEvent> {
         None
     }
 }
 
+/// The codec of a build without built-in applications.
 impl EventCodec for NoApps {
     fn kind(&self) -> &'static dyn UnitKind {
         &Self
@@ -44,13 +51,15 @@ impl EventCodec for NoApps {
 #[derive(Clone, Copy, Debug)]
 pub struct EventContext {
     pub topic: Topic,
-    /// The currency of a topic whose change events have bare amounts.
+    /// The topic's currency, if its change events have amounts without one.
     pub currency: Option<Currency>,
     pub cursor: Cursor,
+    /// The time of the event's log entry, in Unix milliseconds.
     pub at_ms: u64,
 }
 
 impl dyn EventCodec {
+    /// The topic whose subscribers get the event; `None` if no client does. [`OWN`] is a user's private topic.
     pub(super) fn route(&self, change: &dyn AnyChange) -> Option<Topic> {
         let Some(change) = change.as_domain_event() else {
             return self.topic_of(change);
@@ -64,13 +73,15 @@ impl dyn EventCodec {
         }
     }
 
-    pub(super) fn ring_event(&self, change: &dyn AnyChange, at: EventContext) -> Option<RingEvent> {
+    /// Serialises an event of a deployed unit or of the application.
+    pub(super) fn ring_event(&self, change: &dyn AnyChange, context: EventContext) -> Option<RingEvent> {
         let Some(units::Change::Event(event)) = change.as_unit_change() else {
-            return self.encode(change, at);
+            return self.encode(change, context);
         };
-        let json = event_message(event, at.topic, at.cursor, at.at_ms);
+        // A unit's event has no private version (`own`), is never merged (`update`), and is queued for slow clients.
+        let json = event_message(event, context.topic, context.cursor, context.at_ms);
         Some(RingEvent {
-            shared: Delivery::new((at.topic, at.cursor), &json, IfSlow::Wait),
+            shared: Delivery::new((context.topic, context.cursor), &json, IfSlow::Wait),
             own: None,
             update: None,
         })

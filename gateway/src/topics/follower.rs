@@ -2,6 +2,9 @@
 //!
 //! One task per partition does both, so subscribers get a partition's events in order; helper tasks share a large audience (see
 //! [`super::delivery`]). The task reads the feed no faster than it delivers, and the backlog stays in the grid's memory.
+//!
+//! That task is the *follower* (unrelated to a Raft follower). Its feed is filtered by *keys*: the IDs of the topics in use. A feed
+//! is *stale* while no replica serves it. A *pace* is the rate at which a subscriber wants merged updates.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,11 +22,11 @@ const FEED_RETRY_MS: u64 = 200;
 /// A stopped feed is stale if no replica continues it within this time. A feed stops about 2.5 s after its replica has lost the
 /// leader, so subscribers learn of an outage within 5 s, but not of an election.
 const REOPEN_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// The same for a new feed, which may have to wait for a whole election.
+/// A new feed is stale if no replica serves it within this time, which allows for a whole election.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(4);
 /// A replica that stays behind the follower's cursor for longer than this is assumed to have a different history.
 const FEED_AHEAD_MS_MAX: u64 = 5_000;
-/// How often idle topics are checked for expiry, which also ends their share of the feed.
+/// How often idle topics are checked for expiry. Evicting a topic also removes its key from the feed's filter.
 const EVICTION_PERIOD_MS: u64 = 10_000;
 
 static JOB: JobSpec = JobSpec::internal("subscriptions", "delivers events to subscribers");
@@ -58,11 +61,12 @@ impl Hub {
         let space = self.source.codec().kind().space();
         let mut throttle = Throttle::new(self.state_interval_ms);
         let mut eviction = tokio::time::interval(Duration::from_millis(EVICTION_PERIOD_MS));
-        let (mut has_begun, mut ahead_since) = (false, None);
+        let (mut has_first_slice, mut cursor_ahead_since) = (false, None);
         let mut stale_at = Some(Instant::now() + OPEN_TIMEOUT);
-        // A stale partition admits no topic, so it is followed even without one, until it returns.
+        // A stale partition rejects new subscriptions, so it is followed even without topics, to notice its recovery.
         while !keys.is_empty() || self.is_stale(partition) {
             let is_stale = self.is_stale(partition);
+            // Switch from a remote replica to a local one, if this node now has one.
             client.bring_filtered_home(&mut feed);
             let start = feed.position();
             // `next_erased` is cancel-safe.
@@ -84,8 +88,8 @@ impl Hub {
             };
             match next {
                 Ok(slice) => {
-                    (ahead_since, stale_at) = (None, None);
-                    if !std::mem::replace(&mut has_begun, true) {
+                    (cursor_ahead_since, stale_at) = (None, None);
+                    if !std::mem::replace(&mut has_first_slice, true) {
                         self.restart(
                             partition,
                             start.map_or(slice.upto_index, |start| start.index),
@@ -96,15 +100,17 @@ impl Hub {
                     let mut registry = self.registry(partition);
                     registry.advance(slice.upto_index);
                     registry.pending().for_each(|pace| throttle.schedule(pace));
+                    // Wake the new subscribers whose keys the feed's filter now includes.
                     keys.confirm(slice.serial);
                     continue;
                 }
                 Err(FeedError::Stopped) => {}
                 // The cursor came from a faster replica. This one will catch up shortly, so subscribers need not resume.
                 Err(FeedError::CursorAhead)
-                    if is_recent(*ahead_since.get_or_insert_with(Instant::now)) => {}
+                    if may_still_catch_up(*cursor_ahead_since.get_or_insert_with(Instant::now)) => {}
                 Err(error @ (FeedError::CursorTooOld | FeedError::CursorAhead)) => {
                     tracing::warn!(%partition, %error, "this node's feed restarts; its subscribers resume");
+                    // With serial 0, no key counts as confirmed.
                     keys.confirm(0);
                     self.restart(partition, 0);
                     return tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
@@ -115,10 +121,11 @@ impl Hub {
                 self.set_stale(partition, true);
             }
             tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
-            feed = client.follow_keys(partition, feed.position().filter(|_| has_begun), keys);
+            feed = client.follow_keys(partition, feed.position().filter(|_| has_first_slice), keys);
         }
     }
 
+    /// Drops the partition's cached topics, makes their subscribers resume, and continues after log index `index`.
     fn restart(&self, partition: PartitionId, index: u64) {
         let mut registry = self.registry(partition);
         registry.restart(index);
@@ -135,7 +142,7 @@ impl Hub {
         self.deliver(dispatches).await;
     }
 
-    /// Dispatches a slice, and delivers its immediate messages after each batch.
+    /// Routes one read of the feed (a batch of events per log entry), and delivers the unthrottled messages after each batch.
     async fn dispatch(&self, partition: PartitionId, slice: &ErasedFilteredSlice) {
         for batch in &slice.batches {
             self.changes_received.increment(batch.0.count() as u64);
@@ -151,7 +158,7 @@ impl Hub {
             };
             self.deliver(dispatches).await;
         }
-        // The watches' tasks must get to empty their backlogs while the feed catches up.
+        // Let the tasks of space subscriptions drain their bounded backlogs while the feed catches up.
         if !slice.batches.is_empty() && !self.spaces.is_empty() {
             tokio::task::yield_now().await;
         }
@@ -165,7 +172,7 @@ async fn sleep_until_some(at: Option<Instant>) {
     }
 }
 
-fn is_recent(since: Instant) -> bool {
+fn may_still_catch_up(since: Instant) -> bool {
     since.elapsed() < Duration::from_millis(FEED_AHEAD_MS_MAX)
 }
 

@@ -1,4 +1,6 @@
 //! The hub's state: each partition's subscribers, and the locks that coalesce their queries to the grid.
+//!
+//! The *hub* fans change events out to this gateway's subscribers. A feed is *stale* while no replica serves it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -40,7 +42,9 @@ pub struct Hub {
     pub state_interval_ms: u64,
     pub(super) changes_received: metrics::Counter,
     pub(crate) spaces: Arc<SpaceListeners>,
+    /// The queues of `space_take` requests that wait for an entry.
     pub(crate) takers: Mutex<TakerQueues>,
+    /// Hints for those requests about which partition to try first.
     pub(crate) rankings: Rankings,
     pub(crate) waiting_takes: AtomicUsize,
     pub(super) stale_feeds: AtomicUsize,

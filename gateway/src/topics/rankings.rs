@@ -1,6 +1,9 @@
 //! Lets concurrent takers share one comparison of all partitions, so that a take reads one partition however many there are.
 //!
 //! A ranking is only a hint: each taker checks its partition, and compares them all if that fails.
+//!
+//! A *taker* is a `space_take` request, which removes or leases the first matching entry of a space in index order. A *ranking*
+//! lists the partitions whose first entries tied for the lowest (best) indexed values.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -14,7 +17,8 @@ use tokio::time::Instant;
 const LIFETIME: Duration = Duration::from_millis(100);
 const RANKINGS_MAX: usize = 1_024;
 
-/// The rank of a partition's next entry: its indexed values, then its order of arrival.
+/// The sort key (*rank*) of a partition's first matching entry, and that partition. A rank is the entry's indexed values, then 8
+/// bytes for its order of arrival.
 pub(crate) type Offer = (Vec<u8>, PartitionId);
 
 fn values_of(rank: &[u8]) -> &[u8] {
@@ -43,7 +47,7 @@ impl Ranking {
         }
     }
 
-    /// The partitions take turns, which also spreads the takers' commands.
+    /// The next partition to try, round robin to spread the load; `None` if the ranking is empty or has expired.
     pub(crate) fn suggest(&mut self, now: Instant) -> Option<PartitionId> {
         let partition = self.partitions.pop_front()?;
         self.partitions.push_back(partition);
@@ -60,12 +64,12 @@ impl Ranking {
     }
 }
 
-/// By a hash of the name of the takers' queue.
+/// The rankings, by a hash of the takers' space, filter and roles.
 #[derive(Debug, Default)]
 pub(crate) struct Rankings(Mutex<BTreeMap<u64, Arc<Mutex<Ranking>>>>);
 
 impl Rankings {
-    /// Also returns whether another taker holds the ranking.
+    /// Returns the shared ranking, and whether another taker is using it.
     pub(crate) fn join(&self, hash: u64) -> (Arc<Mutex<Ranking>>, bool) {
         let mut all = self.0.lock();
         if all.len() >= RANKINGS_MAX {

@@ -2,6 +2,9 @@
 //! resume their other subscriptions, and get the handler's error for this one.
 //!
 //! Topics take turns, one caller at a time, so a large audience delays no other topic's check.
+//!
+//! A *watch handler* is the function of a deployed unit that authorises a subscription. A *check* runs it for one caller, and a
+//! *round* is the checks of all callers of one topic. *Fuel* measures the WebAssembly instructions that a check executes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
@@ -41,7 +44,7 @@ fn pause_after(fuel: u64, limits: &Limits) -> Duration {
 }
 
 impl Hub {
-    /// Never returns.
+    /// Runs the partition's checks as they become due. Never returns.
     pub(super) async fn reauthorise_watchers(&self, partition: PartitionId) {
         let mut units: BTreeMap<String, UnitRounds> = BTreeMap::new();
         loop {

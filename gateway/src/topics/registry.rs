@@ -6,6 +6,9 @@
 //! [`merged_updates`] publishes the throttled updates.
 //!
 //! A topic is retained for a while after its last subscriber leaves, so that a wave of reconnections can resume from memory.
+//!
+//! A *stream* topic delivers events, and a *state* topic only its current state. A *pace* is a subscriber's update rate. A *watch
+//! handler* is the function of a deployed unit that authorises a subscription.
 
 mod merged_updates;
 
@@ -60,9 +63,9 @@ pub struct Registry {
     states: BTreeMap<Topic, Box<dyn StateTopic>>,
     codec: &'static dyn EventCodec,
     keys: Arc<FeedKeys>,
-    /// One for each entry of `streams` and `states`.
+    /// Keep each topic of `streams` and `states` in the feed's filter.
     leases: BTreeMap<Topic, KeyLease>,
-    /// The topics among those whose entity is known to be published.
+    /// The followed topics whose entity is known to be published, and so is not a draft.
     public: BTreeSet<Topic>,
     /// The index of the last entry that edited a draft. It may not be dispatched yet.
     draft_edited_at: u64,

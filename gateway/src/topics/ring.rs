@@ -1,4 +1,7 @@
 //! A ring buffer of one topic's recent events, already serialised. It serves resuming clients without a query to the grid.
+//!
+//! A client resumes with a *cursor*: the log position of the last event that it received. Its *pace* says whether it wants every
+//! event, or merged updates at a limited rate, such as only the latest price after several bids.
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -13,9 +16,9 @@ use super::subscription::Delivery;
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 
-/// How many events of a topic are kept for clients that reconnect, ...
+/// The maximum number of events in a ring.
 const RING_EVENTS_MAX: usize = 256;
-/// ... and their total size in bytes. The newest one is kept at any size.
+/// The maximum total size of a ring's events. The newest event is stored whatever its size.
 const RING_BYTES_MAX: usize = 1 << 20;
 
 /// The effect of an event, for subscribers that want the latest state at their pace instead of every event.
@@ -23,13 +26,16 @@ pub trait Mergeable: Any + Debug + Send + Sync {
     /// Applies this update on top of the `earlier` ones of its topic, and reuses their allocation.
     fn merge(&self, earlier: Option<Box<dyn Mergeable>>) -> Box<dyn Mergeable>;
 
+    /// Serialises the update. `cursor` is that of the last event merged into it.
     fn message(&self, topic: Topic, cursor: Cursor) -> Bytes;
 }
 
-/// One event: its public version, and the version for the user concerned, from whom it may also be hidden.
+/// One serialised event, in each version that a subscriber may get.
 #[derive(Clone, Debug)]
 pub struct RingEvent {
+    /// The public version, for all subscribers except the user in `own`.
     pub shared: Arc<Delivery>,
+    /// The user whom the event is about, such as the bidder, and their private version. `Some((user, None))` hides it from them.
     pub own: Option<(UserId, Option<Arc<Delivery>>)>,
     /// The event's merged update; `None` if the event is never merged.
     pub update: Option<Arc<dyn Mergeable>>,
@@ -47,7 +53,7 @@ impl RingEvent {
             .sum()
     }
 
-    /// Whether the event concerns this user.
+    /// Whether this user gets a private version, or nothing, in place of the public one.
     pub(super) fn concerns(&self, user: UserId) -> bool {
         self.own.as_ref().is_some_and(|(owner, _)| *owner == user)
     }
@@ -130,12 +136,12 @@ pub(super) fn replay_messages<'a>(
 ) -> Vec<Bytes> {
     match pace {
         Pace::Immediate => past.filter_map(|event| event.payload_for(user)).collect(),
-        Pace::Merged(_) => merged(past, user),
+        Pace::Merged(_) => merged_messages(past, user),
     }
 }
 
 /// Merges each run of other users' mergeable events into one update. All other events are kept individually.
-fn merged<'a>(past: impl Iterator<Item = &'a RingEvent>, user: UserId) -> Vec<Bytes> {
+fn merged_messages<'a>(past: impl Iterator<Item = &'a RingEvent>, user: UserId) -> Vec<Bytes> {
     let mut messages = Vec::new();
     let mut latest: Option<(Box<dyn Mergeable>, &RingEvent)> = None;
     let message = |(update, last): (Box<dyn Mergeable>, &RingEvent)| {

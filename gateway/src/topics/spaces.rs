@@ -1,4 +1,4 @@
-//! Routes the changes of spaces to their listeners: watches, and queues of waiting takers.
+//! Routes the changes of spaces to their listeners: subscriptions (*watches*), and queues of `space_take` requests that wait.
 //!
 //! A listener follows one range of an index, and is filed under the common prefix of that range's ends. A change costs one lookup
 //! for each index and prefix length in use. Only ranges that share a prefix with it are compared one by one.
@@ -48,10 +48,11 @@ pub(crate) trait Listener: Debug + Send + Sync {
     fn freshness_changed(&self) {}
 }
 
-/// The listeners of one index, by the length of their prefix, the prefix, and their number.
+/// The listeners of one index.
 #[derive(Debug, Default)]
 struct Ranges(BTreeMap<RangeKey, (Bounds, Arc<dyn Listener>)>);
 
+/// The prefix's length, the prefix, and a unique number of the listener.
 type RangeKey = (usize, Vec<u8>, u64);
 
 impl Ranges {

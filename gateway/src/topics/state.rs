@@ -14,7 +14,7 @@ use super::subscribers::Subscribers;
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 
-/// The application keeps the state. `at` is the registry's cursor and the grid's epoch.
+/// A topic whose state the application maintains. In its methods, `at` is the registry's cursor and the grid's epoch.
 pub trait StateTopic: Any + Debug + Send {
     fn subscribers(&mut self) -> &mut Subscribers;
 

@@ -21,7 +21,7 @@ pub(super) struct Stream {
     pub(super) subscribers: Subscribers,
     /// Subscribers whose own role grants access, regardless of the entity's staff list.
     pub(super) admitted_by_role: BTreeSet<SubscriberKey>,
-    /// For an entity of a deployed unit.
+    /// The subscribers to reauthorise periodically, if the topic is an entity of a deployed unit.
     pub(super) watchers: Option<Box<Watchers>>,
     pub(super) ring: Ring,
     /// The merged update since the last unmergeable event, and the cursor of its last change.

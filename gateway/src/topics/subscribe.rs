@@ -49,7 +49,7 @@ pub struct Subscriber {
     pub request_id: Option<Box<str>>,
     pub pace: Pace,
     /// For a topic of a deployed unit: the call that admits the subscriber.
-    pub(crate) watch: Option<Box<units::Call>>,
+    pub(crate) watch_call: Option<Box<units::Call>>,
 }
 
 impl Subscriber {
@@ -110,7 +110,7 @@ impl Hub {
         start: SubscriptionStart,
     ) -> Result<Opening, Failure> {
         let missing = || Failure::bad_request("`entity` is missing: write it as unit/type/id");
-        let watch = subscriber.watch.as_deref().ok_or_else(missing)?;
+        let watch_call = subscriber.watch_call.as_deref().ok_or_else(missing)?;
         let registered = self.registry_of(topic.id()).register(
             (topic, None),
             (subscriber.key, Pace::Immediate),
@@ -118,10 +118,10 @@ impl Hub {
             Arc::clone(&subscriber.outlet),
         );
         // A resuming client is admitted again, too.
-        let (called, position) = run_watch(&self.grid, watch, registered).await?;
-        let data = output_of(called, &watch.to.unit, watch.roles)?;
+        let (called, position) = run_watch(&self.grid, watch_call, registered).await?;
+        let data = output_of(called, &watch_call.to.unit, watch_call.roles)?;
         self.registry_of(topic.id())
-            .add_watcher(topic, subscriber.key, watch, position);
+            .add_watcher(topic, subscriber.key, watch_call, position);
         let head = self.head(subscriber, topic, Pace::Immediate);
         let missed = |last_seen| self.missed((topic, None), last_seen, registered, subscriber);
         let mut messages = match self.resume(head, start, missed).await? {

@@ -171,7 +171,7 @@ impl Subscriptions {
                 Stage::Live { .. } if is_stale(entry.topic) => {
                     stale.push((entry.topic, entry.request_id.clone()))
                 }
-                // Its request fails.
+                // The pending subscribe request reports the error itself.
                 Stage::Opening { .. } if is_stale(entry.topic) => {}
                 _ => has_others = true,
             }

@@ -1,4 +1,5 @@
-//! Queues of takers that wait for the same entries of a space.
+//! Wait queues for `space_take`, which removes or leases one matching entry of a space, like a consumer of a job queue. A *taker*
+//! is one such request that waits for an entry. Takers with the same filter and roles share a queue.
 //!
 //! Each entry that becomes available raises one *signal* for its partition, and each signal gives one taker a [`Turn`] to look
 //! there. Only the first taker of a queue waits for a signal; the others wait to become the first.
@@ -17,8 +18,8 @@ use tokio::sync::{Mutex as AsyncMutex, Notify};
 
 use super::spaces::{Interruption, Listener, Matched, Registration};
 
-/// New takers ask the leaders again after this long, because a stale feed is noticed only after some seconds.
-const SEARCH_PERIOD: Duration = Duration::from_secs(1);
+/// How long new takers trust a search that found no entry. The feed alone is not enough: its outage is noticed only after seconds.
+const EMPTY_SEARCH_LIFETIME: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 struct SignalCounts {
@@ -31,11 +32,12 @@ struct State {
     partitions: BTreeMap<PartitionId, SignalCounts>,
     /// The partition of the latest turn. Partitions alternate, so that a busy one starves no other.
     latest: Option<PartitionId>,
-    turns: usize,
-    /// The space has changed, so new takers need a new queue.
+    running_turns: usize,
+    /// The space was altered or dropped, so new takers need a new queue.
     is_outdated: bool,
 }
 
+/// The wake-up signals of one queue, counted per partition.
 #[derive(Debug, Default)]
 pub(crate) struct Signals {
     state: Mutex<State>,
@@ -45,13 +47,13 @@ pub(crate) struct Signals {
 
 impl Signals {
     pub(crate) fn new(partitions: impl Iterator<Item = PartitionId>) -> Self {
-        let unknown = |partition| (partition, SignalCounts { raised: 1, used: 0 });
+        let with_one_signal = |partition| (partition, SignalCounts { raised: 1, used: 0 });
         let signals = Self::default();
         signals
             .state
             .lock()
             .partitions
-            .extend(partitions.map(unknown));
+            .extend(partitions.map(with_one_signal));
         signals
     }
 
@@ -77,14 +79,15 @@ impl Signals {
         let mut guard = self.state.lock();
         let state = &mut *guard;
         let latest = state.latest;
-        let due = state
+        let signalled = state
             .partitions
             .iter_mut()
             .filter(|(_, counts)| counts.used < counts.raised);
-        let (&partition, counts) = due.min_by_key(|(partition, _)| Some(**partition) <= latest)?;
+        // Round robin: `false` sorts first, so this prefers the first partition after `latest`.
+        let (&partition, counts) = signalled.min_by_key(|(partition, _)| Some(**partition) <= latest)?;
         counts.used += 1;
         state.latest = Some(partition);
-        state.turns += 1;
+        state.running_turns += 1;
         Some(Turn {
             signals: self,
             partition,
@@ -93,10 +96,10 @@ impl Signals {
         })
     }
 
-    /// Whether all partitions are known to be empty, as far as the feed has come.
+    /// Whether no partition has a matching entry, according to the changes received so far.
     fn is_idle(&self) -> bool {
         let state = self.state.lock();
-        state.turns == 0
+        state.running_turns == 0
             && state
                 .partitions
                 .values()
@@ -111,13 +114,14 @@ impl Listener for Signals {
         }
     }
 
-    /// If the takers have lost their space or their right, each learns it in its turn, and passes the signal on.
+    /// Wakes one taker. If the space was dropped or access was revoked, its read fails, and its dropped turn wakes the next taker.
     fn interrupt(&self, partition: PartitionId, cause: Interruption) {
         self.state.lock().is_outdated |= cause != Interruption::Gap;
         self.raise(partition);
     }
 }
 
+/// One taker's permit to look for an entry in one partition.
 #[derive(Debug)]
 pub(crate) struct Turn<'a> {
     signals: &'a Signals,
@@ -128,7 +132,7 @@ pub(crate) struct Turn<'a> {
 }
 
 impl Turn<'_> {
-    /// The read must include every change that was dispatched before the turn.
+    /// Records that a read found no matching entry. That read must include every change that was dispatched before the turn.
     pub(crate) fn found_empty(&mut self) {
         self.is_empty = true;
     }
@@ -137,7 +141,7 @@ impl Turn<'_> {
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
         let mut state = self.signals.state.lock();
-        state.turns -= 1;
+        state.running_turns -= 1;
         let Some(counts) = state.partitions.get_mut(&self.partition) else {
             return;
         };
@@ -150,10 +154,11 @@ impl Drop for Turn<'_> {
     }
 }
 
-/// Follows the feed until its last taker has left.
+/// A queue with its subscription to the space's changes. Its takers share it, and the last one to leave drops it.
 #[derive(Debug)]
 pub(crate) struct TakerQueue {
     pub(crate) signals: Arc<Signals>,
+    /// Keep the space's changes in each partition's filtered feed. Unrelated to the leases of entries.
     leases: BTreeMap<PartitionId, KeyLease>,
     searched_at: Mutex<Option<Instant>>,
     _registration: Registration,
@@ -180,19 +185,19 @@ impl TakerQueue {
         }
     }
 
-    /// Records that no leader has an entry.
-    pub(crate) fn note_search(&self) {
+    /// Records that a search of all the queue's partitions has just found no matching entry.
+    pub(crate) fn record_empty_search(&self) {
         *self.searched_at.lock() = Some(Instant::now());
     }
 
     /// Whether a new taker may join without a search of its own.
     pub(crate) fn is_idle(&self) -> bool {
         let searched_at = *self.searched_at.lock();
-        searched_at.is_some_and(|at| at.elapsed() < SEARCH_PERIOD) && self.signals.is_idle()
+        searched_at.is_some_and(|at| at.elapsed() < EMPTY_SEARCH_LIFETIME) && self.signals.is_idle()
     }
 }
 
-/// This gateway's queues, by a text that names the entries and the takers' rights.
+/// This gateway's queues by name. A name is the JSON of the space, the key or filter, and the takers' roles.
 #[derive(Debug, Default)]
 pub(crate) struct TakerQueues {
     queues: BTreeMap<String, Weak<TakerQueue>>,

@@ -26,8 +26,9 @@ const CHECK_PERIOD: Duration = Duration::from_secs(20);
 pub(super) struct Watchers {
     /// The first subscriber's call. The others differ only in their callers.
     call: units::Call,
+    /// Each subscriber's user ID (`None` if anonymous), platform roles, and roles that the unit defines.
     pub(super) callers: BTreeMap<SubscriberKey, (Option<Uuid>, Roles, Vec<String>)>,
-    /// All of them were admitted on a state that includes this position.
+    /// All subscribers were authorised on a state that includes this position.
     checked: Cursor,
     checked_at: Instant,
 }

@@ -1,4 +1,4 @@
-//! The changes that a watch has not sent yet.
+//! The bounded queue of changes that a *watch* (a subscription to a space's entries) has not sent yet.
 
 use std::sync::Arc;
 
@@ -51,7 +51,7 @@ pub(super) struct Contents {
 pub(super) struct Backlog {
     contents: Mutex<Contents>,
     byte_budget: Arc<Semaphore>,
-    /// The only partition of a group.
+    /// Set if the watch covers one key group, whose entries are all in this partition.
     sole_partition: Option<PartitionId>,
     pub(super) changed: Notify,
 }

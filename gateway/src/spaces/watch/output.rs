@@ -1,6 +1,8 @@
 //! Builds a watch's messages and cursors.
 //!
 //! A cursor is `SELECTION.EPOCH`, followed by `.INDEX` for each partition, or `.INDEX-SEQ` within a log entry.
+//!
+//! A *watch* is a subscription to a space's entries. `SELECTION` hashes its space and filter; `EPOCH` changes with a restore.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

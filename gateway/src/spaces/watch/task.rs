@@ -1,4 +1,6 @@
 //! Runs one watch: its snapshot or replay, its changes, and its restarts.
+//!
+//! A *watch* is a subscription to the entries of a space that match a filter. An *alteration* changes the space's roles or indexes.
 
 use std::convert::Infallible;
 use std::pin::pin;
@@ -44,9 +46,10 @@ pub(crate) struct Watch {
     filter: Filter,
     access: Access,
     partitions: Vec<PartitionId>,
-    /// The partition of a group.
+    /// Set if the watch covers one key group, whose entries are all in this partition.
     sole_partition: Option<PartitionId>,
     plan: Plan,
+    /// The prefix of this watch's cursors.
     head: String,
     /// The client's cursor, until an attempt has used it.
     from: Option<Positions>,
