@@ -1,4 +1,6 @@
 //! A caller's query over the entities of a type. Each partition answers with a page, and the gateway merges the pages.
+//!
+//! A *listing* enumerates a type's entities by ID. *Own roles* are the custom roles that a unit or space declares.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -2,6 +2,9 @@
 //!
 //! The fields that module interface 2 has added are left out while they are empty, so that interface 1 keeps its stored bytes.
 //! Snapshots therefore hold these types only within a [`Release`](crate::Release).
+//!
+//! An *item* is anything that an entity type declares, such as a handler, a collection or an index. *Own roles* are the custom
+//! roles that a unit or space declares. The *module interface* is the ABI between the grid and a WebAssembly module.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,9 @@
 //! The limits of deployed units. `docs/reference/units.md` lists them for users.
+//!
+//! *Fuel* measures work: one unit is about one WebAssembly instruction. A *share* is a unit's rate limit, in fuel per ms. A
+//! *logical size* is computed from lengths and fixed overheads, so all replicas agree on it. A *slot* is a hash bucket of
+//! partition keys, and a *group* is a set of entities that one call can change atomically. The *backlog* stores the tasks that
+//! have failed or must wait. "Below `LEVEL_X`" means while the cluster's feature level is lower than that constant.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +19,7 @@ pub const UNITS_MAX: usize = 32;
 pub const ENTITY_TYPES_MAX: usize = 32;
 /// The number of handlers and data types in an entity type.
 pub const ITEMS_MAX: usize = 128;
-/// A unit's own role names.
+/// The number of custom roles that a unit may declare.
 pub const OWN_ROLES_MAX: usize = 32;
 /// The indexes of an entity type.
 pub const INDEXES_MAX: usize = 16;
@@ -31,11 +36,11 @@ pub const MODULES_MAX: usize = 16;
 pub const CALL_FUEL_MAX: u64 = 5_000_000;
 /// A migration's additional fuel for each byte of its entity.
 pub const MIGRATION_FUEL_PER_BYTE: u64 = 400;
-/// The fuel for writing the manifest.
+/// The fuel of `spacegrid_describe`, the export that returns a module's manifest.
 pub const DESCRIBE_FUEL_MAX: u64 = 200_000_000;
 /// A module's memory, in pages of 64 KiB.
 pub const MEMORY_PAGES_MAX: u64 = 256;
-/// The call stack, in values: each frame counts its locals, its operands and eight more.
+/// The depth of the call stack, in WebAssembly values. Each frame counts its locals, its operands and an overhead of eight.
 pub const STACK_VALUES_MAX: u32 = 32_768;
 
 /// The length of an entity's ID.
@@ -50,16 +55,16 @@ pub const VALUE_BYTES_MAX: usize = 64 << 10;
 pub const TASK_BYTES_MAX: usize = 4 << 10;
 /// The nesting of the JSON that a unit writes.
 pub const JSON_DEPTH_MAX: usize = 32;
-/// An entity's values and timers together, with [`ENTRY_OVERHEAD_BYTES`] for each.
+/// The logical size of one entity, from `LEVEL_LARGE_UNITS` on. An operator may set a lower limit.
 pub const LARGE_ENTITY_BYTES_MAX: u64 = 128 << 20;
-/// The largest entity that is migrated as a whole, and the largest of all below `LEVEL_LARGE_UNITS`.
+/// The logical size of one entity below `LEVEL_LARGE_UNITS`. At any level, an entity of this size can be migrated in one call.
 pub const ENTITY_BYTES_MAX: u64 = 256 << 10;
-/// The logical size of a value, timer or entity without its texts.
+/// The bytes that each stored value or timer adds to a logical size, besides its key and its JSON.
 pub const ENTRY_OVERHEAD_BYTES: u64 = 64;
-/// All entities of a unit in one partition, unless [`Limits`] has another value.
+/// The default limit on the logical size of a unit's entities in one partition; see [`Limits`].
 pub const UNIT_BYTES_MAX: u64 = 128 << 20;
 
-/// A group, with the other entities in its slot. Snapshots encode and decode each slot in one buffer.
+/// The logical size of a group plus the other entities in its slot. Snapshots encode and decode each slot in one buffer.
 pub const GROUP_BYTES_MAX: u64 = 512 << 20;
 
 /// The operations of a space's atomic batch.
@@ -73,7 +78,7 @@ pub const LEASE_MS_MAX: u64 = 24 * 3_600_000;
 
 /// The events of one call.
 pub const CALL_EVENTS_MAX: usize = 256;
-/// The messages of one call, and its webhooks.
+/// The number of messages that one call may send. The same limit applies separately to its webhooks and to its requests.
 pub const CALL_SENDS_MAX: usize = 64;
 /// The log lines of one call. Further lines are dropped.
 pub const CALL_LOGS_MAX: usize = 16;
@@ -82,11 +87,13 @@ pub const TEXT_BYTES_MAX: usize = 1 << 10;
 /// The log lines that a partition keeps for a unit. The oldest go first.
 pub const LOG_LINES_MAX: usize = 200;
 
-/// The timers and messages that one call may cause, directly or through each other, without a pause.
+/// The length of a *chain*: the messages, requests and immediately due timers that one call causes, directly or through each
+/// other. The limit ends endless loops.
 pub const CHAIN_MAX: u32 = 4_096;
 /// Below `LEVEL_FAULT_ISOLATION`, only a timer that is set at least this far ahead starts a new chain, in ms.
 pub const CHAIN_PAUSE_MS: u64 = 1_000;
-/// A unit's messages in flight from one partition to one range of slots. Commands and timers may use half of them.
+/// A unit's unacknowledged messages from one partition to one sixteenth of the slots. Commands and timers may fill only half of
+/// this quota, which leaves room for the handlers that drain it.
 pub const OPEN_MESSAGES_MAX: u32 = 512;
 /// A unit's undelivered webhooks of one name in one partition.
 pub const OPEN_WEBHOOKS_MAX: u32 = 512;
@@ -98,9 +105,10 @@ pub const RECEIVER_BACKLOG_MAX: u32 = 1_024;
 pub const BACKLOG_BYTES_MAX: u64 = 32 << 20;
 /// Replaces [`BACKLOG_BYTES_MAX`] while memory is full.
 pub const BACKLOG_BYTES_MAX_WHEN_FULL: u64 = 1 << 20;
-/// A unit's messages from one partition that exceed these limits. At this number it sends no more from there.
+/// The number of a unit's messages from one partition that may be stored beyond their receivers' backlog limits. At this number,
+/// the unit can send no more messages from that partition.
 pub const BLOCKING_MESSAGES_MAX: u32 = 8_192;
-/// The entities or failed tasks in one page of a listing, and the tasks that one command resolves.
+/// The entities or failed tasks in one page for an operator, and the failed tasks that one command may retry or discard.
 pub const PAGE_ITEMS_MAX: usize = 100;
 /// The rows in one page of a caller's listing or index query.
 pub const FIND_ROWS_MAX: u32 = 1_000;
@@ -114,11 +122,11 @@ pub const PAGE_BYTES_MAX: usize = 512 << 10;
 pub const CALLS_FUEL_PER_MS: u64 = 100_000;
 /// A command's fuel beyond this amount counts [`LONG_COMMAND_WEIGHT`] times towards the share.
 pub const LONG_COMMAND_FUEL: u64 = 500_000;
-/// A command cannot be interrupted, so a long one delays all other requests of its partition, and has to be rare.
+/// The multiplier for fuel beyond [`LONG_COMMAND_FUEL`]. It keeps long commands rare, because they block their partition.
 pub const LONG_COMMAND_WEIGHT: u64 = 10;
 /// The fuel per ms for a unit's timers, messages and migrations together.
 pub const BACKGROUND_FUEL_PER_MS: u64 = 50_000;
-/// A unit may use its share this far in advance, in ms.
+/// The burst size of a share: an idle unit may spend the fuel of this many ms at once.
 pub const BURST_MS: u64 = 200;
 /// No further timer, message or migration starts in a log entry that has spent this much fuel on them.
 pub const ENTRY_BACKGROUND_FUEL_MAX: u64 = 2_000_000;
@@ -147,7 +155,7 @@ pub struct Limits {
     pub background_share: Option<u64>,
     /// One caller's commands in an hour, in place of the gateway's quota. 0 means no limit.
     pub quota_commands: Option<u64>,
-    /// Likewise for the bytes of those commands.
+    /// The bytes of one caller's commands in an hour, in place of the gateway's quota. 0 means no limit.
     pub quota_bytes: Option<u64>,
 }
 

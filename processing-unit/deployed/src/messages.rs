@@ -1,4 +1,8 @@
 //! The commands, queries, cross-partition messages and change events of deployed units. Their field names are stored.
+//!
+//! An *epoch* is the sequence number of a deployment, rollback, removal or change of limits. A partition's *home* key selects the
+//! slot that stores its partition-wide state. A *share* is a unit's rate limit, in fuel per ms. The *backlog* stores the tasks
+//! that have failed or must wait.
 
 use std::sync::Arc;
 

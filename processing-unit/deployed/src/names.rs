@@ -1,4 +1,7 @@
 //! The names of units and entities, and the partition keys that follow from them.
+//!
+//! A *group* is a set of entities, its *members*, whose keys hash to one slot, so that one call can change them atomically. An
+//! entity's *plain* key is the hash of its names, before it is adjusted to the group's slot.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -145,7 +148,7 @@ pub(crate) fn group_key(unit: &str, group: &str) -> Uuid {
 }
 
 pub(crate) fn cached_member_key(plain: Uuid, (unit, group): (&str, &str), is_space: bool) -> Uuid {
-    // A space and a removed unit of its name would put one ID into different groups.
+    // Spaces and units derive different groups from the same ID, and may reuse a name, so they need separate cache keys.
     let tag = Uuid::from_u128(plain.as_u128() ^ u128::from(is_space));
     MEMBER_KEYS.with_borrow_mut(|cache| {
         let cached = &mut cache[tag.as_u128() as usize % CACHED_KEYS_MAX];

@@ -1,4 +1,7 @@
 //! The answers to operators' queries.
+//!
+//! An *epoch* is the sequence number of a deployment, rollback, removal or change of limits. *Fuel* measures work: one unit is
+//! about one WebAssembly instruction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

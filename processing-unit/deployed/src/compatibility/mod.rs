@@ -1,4 +1,7 @@
 //! Finds the changes between two versions of a unit that would break its callers or its stored state.
+//!
+//! An *item* is anything that an entity type declares, such as a handler, a collection or an index. A *task* is a stored timer,
+//! message, request or reply. In schema checks, the *writer* produces a value and the *reader* must accept it.
 
 mod finding;
 mod schema;
@@ -154,7 +157,7 @@ fn state_breaks(old: &EntityManifest, new: &EntityManifest, steps: &[&Item]) -> 
         let label = collection.map_or("the state".to_owned(), |c| format!("the collection `{c}`"));
         let reason = match new.row_schema(collection) {
             _ if converts(steps, collection) => return None,
-            Some(reader) => accepts(reader, schema, UnknownField::Lost).err()?,
+            Some(reader) => accepts(reader, schema, UnknownField::Rejected).err()?,
             None => "it is removed".to_owned(),
         };
         Some(Class::Data.because(format!("{label} changes without a migration: {reason}")))
@@ -221,7 +224,7 @@ fn lost_access(old: &Item, new: &Item) -> Option<String> {
 }
 
 fn check_input(reader: &Value, writer: &Value) -> Result<(), String> {
-    accepts(reader, writer, UnknownField::Lost)
+    accepts(reader, writer, UnknownField::Rejected)
         .map_err(|reason| format!("existing input would be rejected or ignored: {reason}"))
 }
 

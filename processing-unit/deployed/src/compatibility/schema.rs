@@ -19,7 +19,7 @@ static ANY: Value = Value::Bool(true);
 pub(super) enum UnknownField {
     Ignored,
     /// An error: stored data or a caller's input would lose it.
-    Lost,
+    Rejected,
 }
 
 pub(super) fn accepts(
@@ -43,6 +43,7 @@ pub(super) fn accepts(
 type FlatSchema = Map<String, Value>;
 
 struct Check<'a> {
+    /// The reader's and the writer's root schemas, against which `$ref` is resolved.
     roots: (&'a Value, &'a Value),
     unknown_field: UnknownField,
     steps: u32,

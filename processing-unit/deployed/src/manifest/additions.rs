@@ -1,4 +1,7 @@
 //! Reads the parts of a manifest that module interface 2 has added: the unit's own roles, and indexes.
+//!
+//! *Own roles* are the custom roles that a unit or space declares. An index's flag `own` is unrelated: it restricts each caller
+//! to the rows that carry the caller's user ID.
 
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};

@@ -1,4 +1,6 @@
 //! Turns a query's conditions and cursor into a range of entries.
+//!
+//! An *entry* is the byte-encoded sort key of one row in an index.
 
 use serde::{Deserialize, Serialize};
 

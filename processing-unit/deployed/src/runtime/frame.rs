@@ -1,4 +1,7 @@
 //! The state of one call: its inputs, its drafts of entities, and its buffered effects. Each import is a method.
+//!
+//! An *import* is a host function that the module calls. A *member* is an entity that the call uses: the called one, or another
+//! of its group. A *draft* is an entity with its uncommitted changes.
 
 mod rows;
 mod sends;
@@ -28,8 +31,11 @@ pub(super) type Stop = Outcome;
 pub(crate) struct Effects {
     /// The called entity comes first. Each event, message, webhook and request names its sender by a position in this list.
     pub(crate) members: Vec<Member>,
+    /// Each event's sender, name, audience and data.
     pub(crate) events: Vec<(usize, String, Audience, Json)>,
+    /// Each message's sender, receiver, handler name and input.
     pub(crate) messages: Vec<(usize, Address, String, Json)>,
+    /// Each webhook's sender, name and data.
     pub(crate) webhooks: Vec<(usize, String, Json)>,
     pub(crate) requests: Vec<Outgoing>,
     pub(crate) request_senders: Vec<usize>,
@@ -69,7 +75,7 @@ pub(crate) struct Frame {
     access: Access,
     /// `None` in migrations.
     scope: Option<Scope>,
-    /// This field and the next determine the fuel cost of `next_key` with [`Access::Small`].
+    /// This field and the next determine the fuel cost of `next_key` with [`Access::Legacy`].
     has_written: bool,
     uncopied_rows: u64,
     /// See [`Self::take_fuel`].
@@ -178,7 +184,7 @@ impl Frame {
     /// The host's work for the last import, beyond its fixed price.
     pub(super) fn take_fuel(&mut self) -> u64 {
         match self.access {
-            Access::Small => 0,
+            Access::Legacy => 0,
             Access::Full | Access::StateOnly => std::mem::take(&mut self.fuel),
         }
     }

@@ -1,4 +1,7 @@
 //! The part of the imports that both interfaces share: fuel, and checks of memory ranges.
+//!
+//! An *import* is a host function that the module calls. *Fuel* measures work: one unit is about one WebAssembly instruction. A
+//! *mark* is the dirty flag of one block of the module's memory.
 
 use std::mem::take;
 use std::ops::Range;
@@ -12,7 +15,7 @@ use crate::outcome::{Cause, Failure, Outcome};
 
 /// An idle instance keeps no larger buffer.
 const IDLE_BUFFER_BYTES_MAX: usize = 256 << 10;
-/// Further writes widen the last range. An initialiser has fuel for millions of them.
+/// Caps the recorded write ranges, of which an initialiser could cause millions. Further writes widen the last range.
 const WRITTEN_RANGES_MAX: usize = 8_192;
 
 /// The buffers of interface 2. They outlive a call, which saves allocations.

@@ -1,4 +1,7 @@
 //! Binds the imports of `spacegrid_v1` to the methods of a frame.
+//!
+//! An *import* is a host function that the module calls. A *frame* is the host's state of one call. An import that yields bytes
+//! returns their length, and the module then fetches them with `read`.
 
 use wasmi::{Caller, Error, Linker};
 

@@ -1,4 +1,7 @@
 //! Binds the imports of `spacegrid_v2` to a [`Frame`]. It converts values between JSON and the binary form, and sets the prices.
+//!
+//! An *import* is a host function that the module calls. Prices are in fuel. An import that yields bytes returns their length,
+//! and the module then fetches them with `read`.
 
 use std::ops::Bound;
 

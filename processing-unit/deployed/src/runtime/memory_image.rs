@@ -1,4 +1,7 @@
 //! An instance's initial memory, which is restored after every call.
+//!
+//! A *mark* is the dirty flag of one block of the module's memory. It also covers the next block, because a write may cross the
+//! boundary.
 
 use std::ops::Range;
 

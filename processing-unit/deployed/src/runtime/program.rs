@@ -1,4 +1,7 @@
 //! A stored module, with its compiled form and idle instances as caches. No outcome depends on those caches.
+//!
+//! *Fuel* measures work: one unit is about one WebAssembly instruction. A *mark* is the dirty flag of one block of the module's
+//! memory.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -58,6 +61,7 @@ struct Instance {
     describe: TypedFunc<(), ()>,
     memory: Memory,
     fuel: Global,
+    /// The global in which the metering code records why it has trapped.
     stop: Global,
     initial_globals: Vec<(Global, Val)>,
     initial_memory: Arc<MemoryImage>,

@@ -1,4 +1,7 @@
 //! Entries, their keys, and their change events. Their field names are stored.
+//!
+//! A *space* is a key-value store of JSON entries. A *take* consumes an entry as from a queue: it deletes the entry, or leases it
+//! to the consumer.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

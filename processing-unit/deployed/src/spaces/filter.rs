@@ -178,6 +178,7 @@ pub(super) fn prefix_range(prefix: &[u8]) -> Bounds {
     prefix.to_vec()..[prefix, &[MAX_BYTE]].concat()
 }
 
+/// The positions with the prefix `equal` whose next field lies within `edges`. Side 0 is the lower bound, side 1 the upper.
 fn between(equal: &[u8], field: &Field, edges: [&Option<Edge>; 2]) -> Result<Bounds, String> {
     let (mut ends, mut tags) = ([None, None], None);
     for (side, edge) in edges.into_iter().enumerate() {

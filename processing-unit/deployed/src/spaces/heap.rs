@@ -38,7 +38,7 @@ impl Handle {
     }
 }
 
-/// Repeats the fields of [`Header`], so that the last two take the place of its padding.
+/// The fixed-size part of a record. It inlines [`Header`], so that `text_end` and `key_bytes` fit into that type's padding.
 #[derive(Clone, Copy, Debug, Default)]
 struct Cell {
     id: Uuid,

@@ -1,4 +1,7 @@
 //! A space's background work, in slices of bounded cost: lapsed leases, expired entries, changed indexes, and dropping it.
+//!
+//! *Fuel* measures work: one unit is about one WebAssembly instruction. An index's `coverage.end` is its backfill cursor: the
+//! index holds the records with lower keys.
 
 use grid_core::Timestamp;
 
@@ -19,7 +22,7 @@ const PAUSE_MS: u64 = 1_000;
 
 impl Table {
     /// Applies a deployed definition. `None` drops the space.
-    pub(super) fn adopt(&mut self, space: Option<&Space>) {
+    pub(super) fn apply_definition(&mut self, space: Option<&Space>) {
         self.settings.is_dropped = space.is_none();
         let Some(space) = space else {
             return;
@@ -78,7 +81,7 @@ impl Table {
             false => (Predicate::Expired(now), Reason::Expired),
         };
         while work.fuel < SLICE_FUEL {
-            // Leases come first, because takers wait for them.
+            // Leases come first, because consumers may be waiting to take their entries.
             let lapsed = self
                 .leases
                 .first()

@@ -1,4 +1,7 @@
 //! The commands, queries and replies of spaces. Their field names are stored.
+//!
+//! A *take* consumes an entry as from a queue: it deletes the entry, or leases it to the consumer. A *group* is the set of keys
+//! with the same `{group}` prefix, which share a partition.
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,6 @@
 //! All spaces of one partition, and their part of a slot's snapshot.
+//!
+//! A partition's *home* key selects the slot that stores its partition-wide state.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -48,9 +50,9 @@ impl Spaces {
     }
 
     /// Applies the definition of a unit's new active version. `None` drops the space, if there is one.
-    pub(crate) fn adopt(&mut self, name: &str, space: Option<&Space>) {
+    pub(crate) fn apply_definition(&mut self, name: &str, space: Option<&Space>) {
         if space.is_some() || self.tables.contains_key(name) {
-            self.get_or_create(name).adopt(space);
+            self.get_or_create(name).apply_definition(space);
         }
     }
 

@@ -1,4 +1,7 @@
 //! Answers a space's queries, and finds the entry for a take.
+//!
+//! A *take* consumes an entry as from a queue: it deletes the entry, or leases it to the consumer. A *position* is an entry's
+//! sort key: its encoded indexed values, if any, then its key. Its *arrival* is its sequence number in the queue.
 
 use grid_core::Timestamp;
 use uuid::Uuid;

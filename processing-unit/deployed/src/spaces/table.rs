@@ -1,4 +1,7 @@
 //! One space's records in a partition, with the orderings that follow from them.
+//!
+//! A *record* is a stored entry. A *position* is an entry's sort key: its encoded indexed values, if any, then its key. *Fuel*
+//! measures work: one unit is about one WebAssembly instruction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -175,6 +178,7 @@ impl Mutation {
         }
     }
 
+    /// The record after the mutation; `None` if it is removed.
     pub(super) fn result(&self) -> Option<Record<'_>> {
         (!self.reason.removes()).then(|| Record {
             id: self.id,

@@ -1,4 +1,6 @@
 //! Applies a space's commands. All operations are checked and staged first, and nothing fails after the first change.
+//!
+//! A *take* consumes an entry as from a queue: it deletes the entry, or leases it to the consumer.
 
 use grid_core::{Slot, Timestamp};
 
@@ -148,6 +150,7 @@ impl Transaction<'_, '_> {
         })
     }
 
+    /// Returns the edit's mutation, or `None` if it changes nothing. An increment also stores its sum in `number`.
     fn edit(
         &mut self,
         key: &Key,

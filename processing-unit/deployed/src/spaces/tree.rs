@@ -2,6 +2,9 @@
 //!
 //! The summaries find the oldest entry of any range, and skip any number of leased or expired entries, in O(log n). A library's
 //! ordered maps cannot do that, and further maps by age and by deadline would take more memory.
+//!
+//! A *position* is an entry's sort key: its encoded indexed values, if any, then its key. Its *arrival* is its sequence number in
+//! the queue: the oldest entry has the lowest.
 
 use std::ops::Range;
 

@@ -2,6 +2,10 @@
 //!
 //! A timer or message whose handler fails or rejects it is kept, and runs again after the next deployment or rollback, or when an
 //! operator retries it.
+//!
+//! The *sweep* is the background pass that migrates, indexes or deletes a unit's entities. *Fuel* measures work: one unit is
+//! about one WebAssembly instruction. A *share* is a unit's rate limit, in fuel per ms. A partition's *home* key selects the slot
+//! that stores its partition-wide state. The *backlog* stores the tasks that have failed or must wait.
 
 use std::collections::BTreeSet;
 
@@ -36,6 +40,7 @@ enum StepKind {
     BulkResolution,
     /// The sweep's next entity, or its end.
     Sweep(Option<Uuid>),
+    /// Restarts the sweep for the entities that it had to skip, for example while memory was full.
     SweepAgain,
     /// Frees a batch of a deleted entity's cells.
     Free(Uuid),
@@ -85,12 +90,12 @@ impl Unit {
             step(at, receiver, StepKind::WaitingMessage(attempt))
         });
         let (sweep_at, deleted) = (
-            self.maintenance.sweeping.paced_at(),
+            self.maintenance.sweep_share.paced_at(),
             summary.deleted.first(),
         );
         let free = deleted.and_then(|key| {
             step(
-                self.maintenance.freeing.paced_at(),
+                self.maintenance.freeing_share.paced_at(),
                 home,
                 StepKind::Free(*key),
             )
@@ -120,7 +125,7 @@ impl Unit {
         };
         let pass = self
             .backlog
-            .pass
+            .bulk_resolution
             .and_then(|_| step(Timestamp::ZERO, home, StepKind::BulkResolution));
         [
             [
@@ -157,20 +162,20 @@ impl Unit {
         [
             lane(
                 table.next_expiry(),
-                self.maintenance.freeing,
+                self.maintenance.freeing_share,
                 StepKind::Expire,
             ),
             lane(
                 table.next_reindexing(),
-                self.maintenance.sweeping,
+                self.maintenance.sweep_share,
                 StepKind::Reindex,
             ),
             [None; 3],
         ]
     }
 
-    const fn next_turn(&self) -> u8 {
-        (self.turn + 1) % 3
+    const fn next_lane(&self) -> u8 {
+        (self.last_lane + 1) % 3
     }
 }
 
@@ -211,7 +216,7 @@ impl Units {
     /// A unit's next steps, in the order of their turns.
     fn steps(&self, name: &str, unit: &Unit) -> impl Iterator<Item = Step> + use<> {
         let mut lanes = self.lanes(name, unit);
-        lanes.rotate_left(unit.next_turn().into());
+        lanes.rotate_left(unit.next_lane().into());
         lanes.into_iter().flatten().flatten()
     }
 
@@ -219,7 +224,7 @@ impl Units {
     fn next_step(&self, time: Timestamp) -> Option<(&String, Step)> {
         let due = self.registry.units.iter().filter_map(|(name, unit)| {
             let step = self.steps(name, unit).find(|step| step.at <= time)?;
-            Some((unit.background.ready_at(), name, step))
+            Some((unit.background_share.ready_at(), name, step))
         });
         let (ready_at, name, step) = due.min_by_key(|(ready_at, _, _)| *ready_at)?;
         (ready_at <= time).then_some((name, step))
@@ -231,10 +236,10 @@ impl Units {
             let lanes = self.lanes(name, unit);
             let steps = lanes.as_flattened().iter().flatten();
             let earliest = steps.map(|step| step.at).min()?;
-            Some(earliest.max(unit.background.ready_at()))
+            Some(earliest.max(unit.background_share.ready_at()))
         });
         let due = deadlines.min();
-        let (last, fuel) = self.registry.background;
+        let (last, fuel) = self.registry.last_background_work;
         let earliest = last + u64::from(fuel >= ENTRY_BACKGROUND_FUEL_MAX);
         self.due = due.map(|due| due.max(earliest));
     }
@@ -249,28 +254,28 @@ impl Units {
         let Some((name, step)) = self.next_step(time.unwrap_or(now)) else {
             return;
         };
-        let (name, busy_shares) = (name.clone(), self.registry.busy_shares(now));
+        let (name, busy_shares) = (name.clone(), self.registry.count_busy_shares(now));
         // Moving legacy failures to the backlog changes the inbox, so it takes the place of the chosen step.
-        if entry.has_fault_isolation() && !self.registry.units[&name].failed.is_empty() {
+        if entry.has_fault_isolation() && !self.registry.units[&name].legacy_failures.is_empty() {
             self.with_unit(entry, &name, |_| ());
             return self.schedule();
         }
         let fuel = self.with_unit(entry, &name, |context| {
             let fuel = STEP_FUEL + context.step(step).unwrap_or(0);
             let rate = context.unit.limits.background_share();
-            context.unit.background.spend(now, fuel, rate, busy_shares);
+            context.unit.background_share.spend(now, fuel, rate, busy_shares);
             let pace = match step.action {
                 StepKind::Sweep(_) | StepKind::Reindex if context.entry.has_large_units() => {
-                    &mut context.unit.maintenance.sweeping
+                    &mut context.unit.maintenance.sweep_share
                 }
-                StepKind::Free(_) | StepKind::Expire => &mut context.unit.maintenance.freeing,
+                StepKind::Free(_) | StepKind::Expire => &mut context.unit.maintenance.freeing_share,
                 _ => return fuel,
             };
             pace.spend(now, fuel, rate * MAINTENANCE_SHARE_PERCENT / 100, 0);
             fuel
         });
-        let (last, fuel_so_far) = self.registry.background;
-        self.registry.background = (
+        let (last, fuel_so_far) = self.registry.last_background_work;
+        self.registry.last_background_work = (
             now,
             fuel.unwrap_or(0) + if last == now { fuel_so_far } else { 0 },
         );
@@ -282,7 +287,7 @@ impl Units {
 impl UnitContext<'_> {
     /// Returns the fuel of the step's handlers.
     fn step(&mut self, step: Step) -> Option<u64> {
-        self.unit.turn = self.unit.next_turn();
+        self.unit.last_lane = self.unit.next_lane();
         match step.action {
             StepKind::Timer => self.fire_timer(step.entity),
             StepKind::Message(position) => self.handle_message(position),
@@ -384,7 +389,7 @@ impl UnitContext<'_> {
 
 impl Unit {
     pub(super) fn failed_count(&self, summary: &UnitSummary) -> u64 {
-        summary.failed_timers + (self.failed.len() + self.backlog.failed.len()) as u64
+        summary.failed_timers + (self.legacy_failures.len() + self.backlog.failed.len()) as u64
     }
 
     /// The number of entities whose state or rows do not have the active shape of their type.

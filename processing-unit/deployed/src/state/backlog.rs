@@ -5,6 +5,10 @@
 //! backlog's limits it is still stored, but blocks further messages to its receiver until it leaves. Nothing is dropped.
 //!
 //! Invariant: an entity with messages in the backlog has none in the inbox, which keeps the order of each sender's messages.
+//!
+//! The *inbox* is the unit's ordinary queue of received messages. A *channel* is the FIFO queue of the waiting tasks from one
+//! sender to one receiver. An *allowance* is the number of further timers and messages that a task may cause in a chain; it ends
+//! endless loops.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -168,7 +172,8 @@ pub(super) struct Backlog {
     /// The number of tasks for each receiver.
     counts: BTreeMap<Uuid, u32>,
     pub(super) bytes: u64,
-    pub(super) pass: Option<BulkResolution>,
+    #[serde(rename = "pass")]
+    pub(super) bulk_resolution: Option<BulkResolution>,
     /// The inbox goes first until it has used as much fuel as the last waiting message did.
     pub(super) inbox_credit: u64,
     /// For each kind of [`Wait`], the time at which the leaky bucket that paces its retries is empty.
@@ -252,7 +257,7 @@ impl Backlog {
             || self.failed.contains_key(&(channel.0, number))
     }
 
-    /// Drops a reply. A later one must be waiting in its channel, and takes over the attempt.
+    /// Drops an outdated reply. Its replacement must already wait in the same channel, and inherits the scheduled attempt.
     pub(super) fn withdraw(&mut self, channel: Channel, number: u64) {
         let failed = self
             .failed

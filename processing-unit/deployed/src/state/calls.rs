@@ -1,4 +1,7 @@
 //! Runs a handler on an entity: migrates the entity, runs the module, and passes its effects on to the commit.
+//!
+//! A *draft* is an entity with its uncommitted changes. A *shape* is a schema of stored state, identified by the unit version
+//! that introduced it. A *share* is a unit's rate limit, in fuel per ms.
 
 use std::sync::Arc;
 
@@ -33,6 +36,7 @@ pub(super) struct Task<'a> {
 pub(super) struct Handler {
     pub(super) version: u32,
     pub(super) release: Arc<Release>,
+    /// The position of the entity type in the interface. `item` is the handler's position within that type.
     pub(super) entity: usize,
     pub(super) item: usize,
     access: Access,
@@ -108,7 +112,7 @@ impl Handler {
 impl Units {
     pub(super) fn call(&mut self, entry: &mut dyn Entry, call: Call) -> Called {
         let now = entry.now();
-        let busy_shares = self.registry.busy_shares(now);
+        let busy_shares = self.registry.count_busy_shares(now);
         let inputs = Inputs {
             input: call.input.into(),
             caller: call.caller,
@@ -126,18 +130,18 @@ impl Units {
             timer: None,
         };
         let called = self.with_unit(entry, &to.unit, |context| {
-            let (outcome, fuel) = match context.unit.commands.wait_ms(now) {
+            let (outcome, fuel) = match context.unit.command_share.wait_ms(now) {
                 0 => context.run(task),
                 _ => (Outcome::Busy(SHARE_EXHAUSTED.to_owned()), Fuel::default()),
             };
             context.entry.spend(fuel.total());
-            context.unit.commands.spend(
+            context.unit.command_share.spend(
                 now,
                 fuel.command_cost(),
                 context.unit.limits.call_share(),
                 busy_shares,
             );
-            let wait_ms = context.unit.commands.wait_ms(now);
+            let wait_ms = context.unit.command_share.wait_ms(now);
             Called {
                 outcome,
                 fuel: fuel.total(),

@@ -1,4 +1,8 @@
 //! Checks a call's effects against the limits, and then stores and sends all of them. Nothing fails after the first change.
+//!
+//! A *member* is an entity that the call uses: the called one, or another of its group. A *draft* is an entity with its
+//! uncommitted changes. An *allowance* is the number of further timers and messages that a task may cause in a chain; it ends
+//! endless loops. The *sweep* is the background pass that migrates, indexes or deletes a unit's entities.
 
 use std::sync::Arc;
 
@@ -24,7 +28,7 @@ use crate::runtime::Effects;
 use crate::store::cell::RowRef;
 use crate::store::{Draft, Entity, EntityName, Patch, Timer, Totals};
 
-/// The deleted entities with one ID that may wait to be freed. Each write to their successor visits all of them.
+/// How many deleted entities with one ID may wait to be freed. Each write to a new entity with that ID visits all of them.
 const REMAINS_MAX: usize = 8;
 const WEBHOOKS_FULL: &str = "too many of the unit's webhooks are not delivered yet";
 

@@ -1,4 +1,8 @@
 //! Hands messages, requests and replies to their handlers, and webhooks to the outbox. Those that fail or must wait go to the backlog.
+//!
+//! The *inbox* is the unit's queue of received messages. In the backlog, a *channel* queues the tasks from one sender to one
+//! receiver. An *epoch* is the sequence number of a deployment, rollback, removal or change of limits. An *allowance* is the
+//! number of further timers and messages that a task may cause in a chain; it ends endless loops.
 
 use std::sync::Arc;
 
@@ -108,7 +112,7 @@ impl UnitContext<'_> {
 
     /// Moves the messages that failed below `LEVEL_FAULT_ISOLATION` to the backlog, which numbers them from 1.
     pub(super) fn move_legacy_failures_to_backlog(&mut self) {
-        for received in std::mem::take(&mut self.unit.failed) {
+        for received in std::mem::take(&mut self.unit.legacy_failures) {
             let task = self.admit_to_backlog(&received);
             self.unit.backlog.fail(task, TaskError::unrecorded());
         }
@@ -233,9 +237,9 @@ impl UnitContext<'_> {
             }
             Outcome::Busy(reason) => {
                 self.log_error(&received.message.to, &received.message.name, &reason);
-                self.unit.failed.push(received);
+                self.unit.legacy_failures.push(received);
             }
-            Outcome::Failed(_) | Outcome::Unknown(_) => self.unit.failed.push(received),
+            Outcome::Failed(_) | Outcome::Unknown(_) => self.unit.legacy_failures.push(received),
         }
     }
 
@@ -322,7 +326,7 @@ impl UnitContext<'_> {
         Some(())
     }
 
-    /// Returns the reason if the task remains a failed one.
+    /// Queues a failed task again, or returns the reason why it cannot be retried.
     fn retry(&mut self, mut task: BacklogTask, is_bulk: bool) -> Result<(), &'static str> {
         let now = self.entry.now();
         let channel = match &mut task.payload {

@@ -9,6 +9,10 @@
 //! The coordinator is the first partition. Its progress is replicated state and the steps are cross-partition messages, so a
 //! change survives any crash and needs no gateway to finish. Staging goes one partition at a time, so that the relay holds one
 //! copy of the module. A unit has one change at a time. Every step may be repeated.
+//!
+//! An *epoch* is the sequence number of a deployment, rollback, removal or change of limits. A `change` parameter is the unit's
+//! name and that epoch. A partition's *home* key selects the slot that stores its partition-wide state. Messages address a
+//! partition by that key.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -365,7 +369,7 @@ impl UnitContext<'_> {
             Action::Remove => {
                 unit.versions = Arc::default();
                 unit.inbox.clear();
-                unit.failed.clear();
+                unit.legacy_failures.clear();
                 unit.backlog = Backlog::default();
                 unit.requests = Requests::default();
                 unit.reset_sweep(Some(SweepPurpose::Remove { coordinator }));
@@ -373,8 +377,8 @@ impl UnitContext<'_> {
             Action::Limit(limits) => {
                 unit.limits = limits;
                 // The waits that a mistaken share has caused must not outlast its correction.
-                (unit.commands, unit.background) = Default::default();
-                (unit.maintenance.sweeping, unit.maintenance.freeing) = Default::default();
+                (unit.command_share, unit.background_share) = Default::default();
+                (unit.maintenance.sweep_share, unit.maintenance.freeing_share) = Default::default();
             }
         }
         if self.entry.has_large_units() {
@@ -383,7 +387,7 @@ impl UnitContext<'_> {
         unit.versions_mut()
             .prune(self.entities.summary(self.name).shapes());
         let space = unit.versions.space().map(Arc::as_ref);
-        self.spaces.adopt(self.name, space);
+        self.spaces.apply_definition(self.name, space);
         let watchers_now = watchers(&unit.versions);
         self.entry.emit(Change::Activated(Activation {
             home,
@@ -396,7 +400,7 @@ impl UnitContext<'_> {
                     .any(|rule| !watchers_now.contains(rule)),
         }));
         if changes_version {
-            self.resolve_failed(false);
+            self.resolve_all_failed(false);
         }
     }
 

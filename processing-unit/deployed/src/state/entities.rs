@@ -3,6 +3,8 @@
 //! A deleted entity leaves its *remains*, which no handler sees. They are freed cell by cell, with a change event for each row.
 //! Invariant: an entity and the remains of its predecessors have no row or index entry in common. A late change event therefore
 //! never deletes a successor's row from SQL.
+//!
+//! A *cell* is one key-value pair of an entity: a row, a timer, a row count or an index entry.
 
 use std::collections::BTreeMap;
 
@@ -77,7 +79,7 @@ impl Entities {
         self.summaries.get(unit).unwrap_or(&self.empty)
     }
 
-    /// Creates both if they are missing. Call [`Self::drop_empty`] after removing anything.
+    /// Creates the slot and the summary if they are missing. Call [`Self::drop_empty`] after removing anything.
     fn slot_and_summary_mut(
         &mut self,
         unit: &str,

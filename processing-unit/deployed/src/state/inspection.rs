@@ -150,7 +150,7 @@ impl Units {
             .map(|(_, (task, error))| describe_payload(task.number, &task.payload, error))
             .collect();
         // The unit's next step moves these to the backlog, under the same numbers.
-        let legacy = (1..).zip(&unit.failed).map(|(number, received)| {
+        let legacy = (1..).zip(&unit.legacy_failures).map(|(number, received)| {
             describe_payload(
                 number,
                 &Payload::Message(received.clone()),

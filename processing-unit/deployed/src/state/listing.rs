@@ -1,4 +1,6 @@
 //! A partition's page of a listing, or of an index over all entities of a type.
+//!
+//! A *listing* enumerates a type's entities by ID. A *position* is an encoded index entry, which also serves as the cursor.
 
 use std::sync::Arc;
 
@@ -53,7 +55,7 @@ impl CapturedPage {
         let index = index.ok_or_else(|| unknown_unit(&find.unit))?;
         let summary = entities.summary(&find.unit);
         if summary.is_filling(&find.entity, index.number) {
-            return Err(Outcome::Busy(index.unfilled()));
+            return Err(Outcome::Busy(index.backfill_message()));
         }
         let number = index.number.to_be_bytes();
         let [start, end] = [bounds.start, bounds.end].map(|bound| [&number, &bound[..]].concat());
@@ -111,6 +113,7 @@ impl CapturedPage {
             .live
             .get(&address.key)?;
         entity.get(Cell::entry(self.index.prefix(), sort_key, key).key())?;
+        // No handler runs, so the type's position is unused and passed as 0. A read has no entropy either.
         let value = self
             .versions
             .open((0, address), Some(entity), (now, 0), cost)

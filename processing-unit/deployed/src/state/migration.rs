@@ -2,6 +2,9 @@
 //!
 //! A small entity is migrated as a whole. Otherwise only the state is, and each row keeps its shape until it is written, or the
 //! sweep reaches it. After a rollback, the rows that were never converted already have the active shape.
+//!
+//! A *shape* is a schema of stored state, identified by the unit version that introduced it. A *draft* is an entity with its
+//! uncommitted changes. The *sweep* is the background pass that migrates, indexes or deletes a unit's entities.
 
 use super::versions::{Step, Versions};
 use crate::interface::Kind;
@@ -53,7 +56,7 @@ impl Step {
         self.declared().kind == Kind::RowMigration
     }
 
-    /// Whether it is a migration without row migrations between the same versions.
+    /// Whether this migration may see the whole entity, which holds if no row migration has the same state versions.
     fn is_whole(&self) -> bool {
         let mut items = self.release.interface.entities[self.entity].items.iter();
         !items.any(|item| {
@@ -107,7 +110,7 @@ impl Step {
     ) -> Result<Draft, MigrationError> {
         let bytes = draft.totals().data_bytes;
         let (visible, bytes_max) = match access {
-            Access::Small => (bytes, WHOLE_BYTES_MAX),
+            Access::Legacy => (bytes, WHOLE_BYTES_MAX),
             // A migration of the state alone must pass at any size.
             Access::Full => (bytes, WHOLE_BYTES_MAX.max(bytes + VALUE_BYTES_MAX as u64)),
             Access::StateOnly => (
@@ -216,7 +219,7 @@ impl Versions {
     ) -> Result<Draft, Failure> {
         let totals = draft.totals();
         let steps = self.steps(&draft.address().entity, totals.shape.0, shape.0);
-        let is_small = totals.data_bytes <= WHOLE_BYTES_MAX || self.access() == Access::Small;
+        let is_small = totals.data_bytes <= WHOLE_BYTES_MAX || self.access() == Access::Legacy;
         let is_whole =
             is_small && totals.unconverted.is_empty() && steps.iter().all(Step::is_whole);
         let may_be_whole = is_small && steps.iter().any(Step::is_whole);

@@ -9,6 +9,10 @@
 //!
 //! Invariants: a handler's effects are committed together or not at all; a state or row is migrated before any handler sees it; a
 //! message is stored until its handler has succeeded or an operator has discarded it.
+//!
+//! A partition's *home* key selects the slot that stores its partition-wide state. A *shape* is a schema of stored state,
+//! identified by the unit version that introduced it. A *share* is a unit's rate limit, in fuel per ms. The *backlog* stores the
+//! tasks that have failed or must wait.
 
 mod background;
 mod backlog;
@@ -113,7 +117,7 @@ impl Units {
                 let found = self.with_unit(entry, &unit, |context| {
                     context.send_current_step();
                     context.unit.quotas.reset_messages();
-                    context.resolve_failed(discard)
+                    context.resolve_all_failed(discard)
                 });
                 Reply::Found(found.unwrap_or(0))
             }
@@ -198,7 +202,7 @@ impl Units {
             spaces: &mut self.spaces,
             suspended: &self.suspended,
         };
-        if !current.unit.failed.is_empty() && current.entry.has_fault_isolation() {
+        if !current.unit.legacy_failures.is_empty() && current.entry.has_fault_isolation() {
             current.move_legacy_failures_to_backlog();
         }
         Some(operation(&mut current))

@@ -1,4 +1,7 @@
 //! Answers the queries of clients and operators.
+//!
+//! To *capture* a query is to take a copy-on-write view of its data, so that it can run on another thread. A *share* is a unit's
+//! rate limit, in fuel per ms.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

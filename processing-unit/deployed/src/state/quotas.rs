@@ -1,4 +1,7 @@
 //! The limits on what a unit sends from one partition. Each applies to one destination, so that it delays no other.
+//!
+//! A message is *in flight* until its receiver acknowledges it. The *backlog* stores the tasks that have failed or must wait. A
+//! message that overflows it is *blocking*: it is stored, but its sender may send no more to that receiver.
 
 use std::collections::BTreeMap;
 
@@ -94,7 +97,7 @@ impl Quotas {
         self.blocking_total -= u32::from(decrement(&mut self.blocking, receiver));
     }
 
-    /// A restore may have lost acknowledgements. A receiver that is still full blocks its senders again.
+    /// Forgets all message counts, because a restore may have lost acknowledgements. A full receiver blocks its senders again.
     pub(super) fn reset_messages(&mut self) {
         self.in_flight.clear();
         self.blocking.clear();

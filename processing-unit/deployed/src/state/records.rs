@@ -1,4 +1,7 @@
 //! Lists the rows that SQL must have: those of the entities and of the spaces' entries, and those whose deletion is not emitted yet.
+//!
+//! *Remains* are the data of a deleted entity that is not freed yet. Rows are yielded as closures, so that a caller builds only
+//! those that it needs.
 
 use std::ops::Bound;
 

@@ -1,4 +1,9 @@
 //! The replicated state of a partition's units, apart from their entities. Snapshots store these types by field position.
+//!
+//! An *epoch* is the sequence number of a deployment, rollback, removal or change of limits. The *coordinator* is the first
+//! partition, which drives these changes. *Fuel* measures work: one unit is about one WebAssembly instruction. A *share* is a
+//! unit's rate limit, in fuel per ms. The *backlog* stores the tasks that have failed or must wait. `LEVEL_*` are the cluster's
+//! feature levels.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -26,16 +31,18 @@ pub(super) struct Registry {
     pub(super) units: BTreeMap<String, Arc<Unit>>,
     /// In the coordinator: the epoch of the newest change of any unit.
     pub(super) last_epoch: u64,
-    /// The time of the last timer, message or migration, and the fuel that all of them have used at that time.
-    pub(super) background: (Timestamp, u64),
+    /// The time of the last background step, and the fuel of all steps in that millisecond. It caps such work per log entry.
+    #[serde(rename = "background")]
+    pub(super) last_background_work: (Timestamp, u64),
 }
 
 impl Registry {
-    pub(super) fn busy_shares(&self, now: Timestamp) -> u64 {
+    /// Counts the shares, of all units, that have used more than half of their burst.
+    pub(super) fn count_busy_shares(&self, now: Timestamp) -> u64 {
         let shares = self
             .units
             .values()
-            .flat_map(|unit| [unit.commands, unit.background]);
+            .flat_map(|unit| [unit.command_share, unit.background_share]);
         shares.filter(|share| share.is_busy(now)).count() as u64
     }
 }
@@ -46,13 +53,15 @@ pub(super) struct Unit {
     pub(super) first_epoch: u64,
     /// The epoch of the last change that was activated here.
     pub(super) epoch: u64,
-    /// The change that waits for its activation.
+    /// The epoch and action of a change that is stored here, and that the coordinator has not activated yet.
     pub(super) staged: Option<(u64, Action)>,
     pub(super) versions: Arc<Versions>,
-    /// Only in the coordinator.
+    /// The pending change and the history of changes. `None` outside the coordinator.
     pub(super) coordination: Option<Coordination>,
-    pub(super) commands: Share,
-    pub(super) background: Share,
+    #[serde(rename = "commands")]
+    pub(super) command_share: Share,
+    #[serde(rename = "background")]
+    pub(super) background_share: Share,
     /// Received messages, oldest first.
     pub(super) inbox: VecDeque<Received>,
     /// Below `LEVEL_FAULT_ISOLATION`: the first message of the inbox waits for room in a queue until then.
@@ -60,15 +69,19 @@ pub(super) struct Unit {
     /// How often that message has waited for the message quota since the quota last gained room.
     pub(super) inbox_pauses: u32,
     /// Below `LEVEL_FAULT_ISOLATION`: the messages whose handlers have failed.
-    pub(super) failed: Vec<Received>,
-    /// Messages from this partition that are not handled yet.
+    #[serde(rename = "failed")]
+    pub(super) legacy_failures: Vec<Received>,
+    /// The number of messages sent from this partition that their receivers have not acknowledged.
     pub(super) open_messages: u32,
+    /// The number of webhooks that are still in the outbox.
     pub(super) open_webhooks: u32,
     pub(super) webhooks_sent: u64,
     pub(super) sweep: Option<Sweep>,
-    /// Rotates between timers, messages and the sweep.
-    pub(super) turn: u8,
+    /// The round-robin position among the kinds of background work: 0 for timers, 1 for messages, 2 for maintenance.
+    #[serde(rename = "turn")]
+    pub(super) last_lane: u8,
     pub(super) logs: Logs,
+    /// `calls`, `failures` and `fuel` are running totals for the unit's status.
     pub(super) calls: u64,
     pub(super) failures: u64,
     pub(super) fuel: u64,
@@ -91,7 +104,7 @@ impl Unit {
         Arc::make_mut(&mut self.versions)
     }
 
-    /// Starts a sweep from the beginning, or ends it.
+    /// Restarts the sweep at the first entity, or cancels it if `purpose` is `None`.
     pub(super) fn reset_sweep(&mut self, purpose: Option<SweepPurpose>) {
         self.sweep = purpose.map(|purpose| Sweep {
             purpose,
@@ -100,7 +113,7 @@ impl Unit {
         self.maintenance.phase = None;
     }
 
-    /// Applies a receiver's notice about a message that was sent from here in `epoch`.
+    /// Updates the send quotas from a `Handled`, `Blocked` or `Unblocked` notice about a message that was sent in `epoch`.
     pub(super) fn apply_acknowledgement(
         &mut self,
         receiver: Uuid,
@@ -124,6 +137,7 @@ impl Unit {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Sweep {
     pub(super) purpose: SweepPurpose,
+    /// The cursor: the sweep continues with the first entity whose key is above it.
     pub(super) after: Option<Uuid>,
 }
 
@@ -137,26 +151,32 @@ pub(super) enum SweepPurpose {
     Remove { coordinator: Uuid },
 }
 
-/// The progress and pace of the passes over stored data.
+/// The sweep's progress within one entity, and the rate limits for sweeping and for freeing deleted data.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Maintenance {
     /// The entity that the sweep has begun, but not finished.
     pub(super) phase: Option<(Uuid, Phase)>,
-    pub(super) sweeping: Share,
-    pub(super) freeing: Share,
+    #[serde(rename = "sweeping")]
+    pub(super) sweep_share: Share,
+    #[serde(rename = "freeing")]
+    pub(super) freeing_share: Share,
 }
 
-/// The parts of an entity in the order of the sweep, each with the last visited key.
+/// The steps of sweeping one entity, in order.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Phase {
+    /// Retries or discards the failed timers after this one.
     Timers(Option<TimerId>),
+    /// Migrates and indexes the rows after this key.
     Rows(Option<String>),
+    /// Removes the entries of dropped indexes.
     Entries,
 }
 
 /// The newest log lines.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Logs {
+    /// The number of lines ever logged, including evicted ones.
     written: u64,
     pub(super) lines: VecDeque<Arc<LogLine>>,
 }

@@ -2,6 +2,9 @@
 //!
 //! Each discarded task and each edit leaves a private event, so that it reaches SQL and the audit trail. The events' names have a
 //! dot, which no unit's own event can have.
+//!
+//! To *resolve* a failed task (a timer, message, webhook, reply or service request) is to retry or discard it. The *sweep* is the
+//! background pass that migrates, indexes or deletes a unit's entities.
 
 use uuid::Uuid;
 
@@ -24,7 +27,7 @@ const BYTE_FUEL: u64 = 12;
 
 impl UnitContext<'_> {
     /// Starts to retry or discard all failed tasks, and to repeat failed migrations. Returns the number of failed tasks.
-    pub(super) fn resolve_failed(&mut self, discard: bool) -> u64 {
+    pub(super) fn resolve_all_failed(&mut self, discard: bool) -> u64 {
         if self.unit.versions.active().is_none() {
             return 0;
         }
@@ -38,14 +41,14 @@ impl UnitContext<'_> {
             };
             self.unit.reset_sweep(Some(purpose));
         }
-        for received in std::mem::take(&mut self.unit.failed).into_iter().rev() {
+        for received in std::mem::take(&mut self.unit.legacy_failures).into_iter().rev() {
             match discard {
                 true => self.acknowledge(&received),
                 false => self.unit.inbox.push_front(received),
             }
         }
         let (first, began) = (self.unit.backlog.failed.keys().next(), self.entry.now());
-        self.unit.backlog.pass = first.map(|&next| BulkResolution {
+        self.unit.backlog.bulk_resolution = first.map(|&next| BulkResolution {
             discard,
             began,
             next,
@@ -56,10 +59,10 @@ impl UnitContext<'_> {
     /// Resolves the pass's next task, and returns the fuel.
     pub(super) fn continue_bulk_resolution(&mut self) -> Option<u64> {
         let backlog = &mut self.unit.backlog;
-        let pass = backlog.pass.take()?;
+        let pass = backlog.bulk_resolution.take()?;
         let (&(key, number), (failed, error)) = backlog.failed.range(pass.next..).next()?;
         let (next, fuel) = ((key, number + 1), BYTE_FUEL * failed.payload.bytes());
-        backlog.pass = Some(BulkResolution { next, ..pass });
+        backlog.bulk_resolution = Some(BulkResolution { next, ..pass });
         let resolution = match pass.discard {
             _ if error.at > Some(pass.began) => return None,
             true => Resolution::Discard,

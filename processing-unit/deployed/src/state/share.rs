@@ -1,4 +1,6 @@
 //! A unit's share of its partition's time, as a leaky bucket of fuel.
+//!
+//! *Fuel* measures work: one unit is about one WebAssembly instruction.
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};

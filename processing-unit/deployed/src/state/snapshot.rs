@@ -3,6 +3,9 @@
 //! Format 2 appends the state that `LEVEL_FAULT_ISOLATION` has added. A slot without any keeps format 1, which older builds read.
 //! Format 3 likewise appends that of `LEVEL_LARGE_UNITS`: further fields of the units, the entities that format 1 cannot hold, and
 //! the remains of deleted entities. Format 4 appends the spaces of `LEVEL_SPACES`.
+//!
+//! A partition's *home* key selects the slot that stores its partition-wide state. *Remains* are the data of a deleted entity
+//! that is not freed yet.
 
 use std::sync::Arc;
 
@@ -24,7 +27,7 @@ use crate::store::{Decoded, Draft, Entity, TaskError, Timer, TimerId, cell};
 const FORMAT_FIRST: u16 = 1;
 const FORMAT_BACKLOGS: u16 = 2;
 const FORMAT_LARGE_UNITS: u16 = 3;
-const FORMAT: u16 = 4;
+const FORMAT_SPACES: u16 = 4;
 
 /// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
 type BacklogSection = (
@@ -127,7 +130,7 @@ impl View {
             extensions.len() + extended.len() + remains.len(),
             backlogs.len() + errors.len(),
         ) {
-            _ if self.spaces.has(slot, registry.is_some()) => FORMAT,
+            _ if self.spaces.has(slot, registry.is_some()) => FORMAT_SPACES,
             (0, 0) => FORMAT_FIRST,
             (0, _) => FORMAT_BACKLOGS,
             _ => FORMAT_LARGE_UNITS,
@@ -148,7 +151,7 @@ impl View {
                     .try_for_each(|(key, entity)| entity.encode_cells(**key, out))?;
             }
         }
-        if format == FORMAT {
+        if format == FORMAT_SPACES {
             self.spaces.encode_slot(slot, registry.is_some(), out)?;
         }
         Ok(())
@@ -172,10 +175,10 @@ impl Units {
     /// If [`View::encode_slot`] has not written the bytes.
     pub fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let (found, rest) = codec::decode_prefix(bytes)?;
-        if !(FORMAT_FIRST..=FORMAT).contains(&found) {
+        if !(FORMAT_FIRST..=FORMAT_SPACES).contains(&found) {
             return Err(CodecError::Version {
                 found,
-                supported: FORMAT,
+                supported: FORMAT_SPACES,
             });
         }
         let (registry, mut rest): (Option<Registry>, _) = codec::decode_prefix(rest)?;
@@ -198,7 +201,7 @@ impl Units {
             live.extend(decode_entities(&mut rest, Entity::decode_cells)?);
             remains = decode_entities(&mut rest, Entity::decode_cells)?;
         }
-        if found == FORMAT {
+        if found == FORMAT_SPACES {
             rest = self.spaces.restore_slot(rest)?;
         }
         self.entities.restore(live, remains);

@@ -39,7 +39,7 @@ impl UnitContext<'_> {
     fn call_space(&mut self, command: &Command) -> Option<Reply> {
         let space = Arc::clone(self.unit.versions.space()?);
         let (now, limits) = (self.entry.now(), self.unit.limits);
-        if self.unit.commands.wait_ms(now) > 0 {
+        if self.unit.command_share.wait_ms(now) > 0 {
             return Some(Err(Code::Busy.with(
                 "the space has used up its share of the partition's time: try again later",
             )));
@@ -51,7 +51,7 @@ impl UnitContext<'_> {
         self.unit.fuel += fuel;
         // Ordinary commands are short, so they count only towards a share that an operator has set.
         if limits.call_share.is_some() || fuel > LONG_COMMAND_FUEL {
-            self.unit.commands.spend(now, fuel, limits.call_share(), 0);
+            self.unit.command_share.spend(now, fuel, limits.call_share(), 0);
         }
         Some(reply)
     }

@@ -1,4 +1,8 @@
 //! One unit's counters and indexes in a partition. They are derived from its entities, so snapshots do not store them.
+//!
+//! A *shape* is a schema of stored state, identified by the unit version that introduced it. An entity's *generation* is the
+//! version of its type's set of indexes up to which it is backfilled. *Remains* are the data of a deleted entity that is not
+//! freed yet. A *shared* index spans all entities of a type.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -19,7 +23,7 @@ const SCHEDULE_BYTES: u64 = 80;
 /// Entities are ranked in steps of this size, so that most calls and all small entities leave the ranking alone.
 const SIZE_STEP_BYTES: u64 = 16 << 10;
 
-/// An entity's part of its unit's budget.
+/// The logical bytes that an entity counts towards its unit's size limit.
 pub(super) const fn footprint(names: EntityName<'_>, totals: &Totals) -> u64 {
     let schedule = SCHEDULE_BYTES * (totals.timers + totals.failed_timers);
     ENTITY_OVERHEAD_BYTES + names.bytes() + totals.bytes() + totals.shared_bytes + schedule

@@ -1,5 +1,9 @@
 //! The passes over stored data: retrying failed timers, migrating, filling and dropping indexes, and freeing deleted entities.
 //! Each step does a slice of the work, of bounded cost, whatever the size of the entity.
+//!
+//! The *sweep* is the background pass that migrates, indexes or deletes a unit's entities. A *cell* is one key-value pair of an
+//! entity: a row, a timer, a row count or an index entry. *Remains* are the data of a deleted entity that is not freed yet. An
+//! entity's *generation* is the version of its type's set of indexes up to which it is backfilled.
 
 use std::ops::Bound;
 

@@ -22,10 +22,12 @@ pub(super) fn unknown_unit(name: &str) -> Outcome {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Versions {
+    /// The highest version number assigned so far. A rollback does not lower it.
     newest: u32,
     /// The versions that rollbacks return to, then the active one.
-    line: Vec<Version>,
-    /// The modules of `line`, and those with migrations that entities still need.
+    #[serde(rename = "line")]
+    rollback_stack: Vec<Version>,
+    /// The modules of `rollback_stack`, and those with migrations that entities still need.
     modules: BTreeMap<u32, Arc<Release>>,
     /// By entity type, then by the version that introduced the shape.
     shapes: BTreeMap<String, BTreeMap<u32, Shape>>,
@@ -82,14 +84,14 @@ impl Versions {
     }
 
     pub(super) fn active(&self) -> Option<(u32, &Arc<Release>)> {
-        self.release(self.line.last())
+        self.release(self.rollback_stack.last())
     }
 
     pub(super) fn space(&self) -> Option<&Arc<Space>> {
         self.active()?.1.space.as_ref()
     }
 
-    /// A space has no handlers and no entities.
+    /// Fails if the unit is a space, which has no handlers and no entities.
     pub(super) fn refuse_space(&self) -> Result<(), String> {
         self.space().map_or(Ok(()), |space| {
             Err(format!(
@@ -100,7 +102,7 @@ impl Versions {
     }
 
     pub(super) fn previous(&self) -> Option<(u32, &Arc<Release>)> {
-        self.release(self.line.iter().nth_back(1))
+        self.release(self.rollback_stack.iter().nth_back(1))
     }
 
     pub(super) fn module_count(&self) -> usize {
@@ -109,7 +111,7 @@ impl Versions {
 
     /// The active shape of an entity type, with its state version.
     pub(super) fn active_shape(&self, entity_type: &str) -> Option<(u32, u32)> {
-        let name = *self.line.last()?.shapes.get(entity_type)?;
+        let name = *self.rollback_stack.last()?.shapes.get(entity_type)?;
         Some((
             name,
             self.shapes.get(entity_type)?.get(&name)?.state_version,
@@ -125,7 +127,7 @@ impl Versions {
     pub(super) const fn access(&self) -> Access {
         match self.catalog {
             Some(_) => Access::Full,
-            None => Access::Small,
+            None => Access::Legacy,
         }
     }
 
@@ -198,7 +200,7 @@ impl Versions {
         self.newest += 1;
         let number = self.newest;
         let mut version_shapes = self
-            .line
+            .rollback_stack
             .last()
             .map(|last| last.shapes.clone())
             .unwrap_or_default();
@@ -228,19 +230,19 @@ impl Versions {
             shapes.insert(name, shape);
         }
         self.modules.insert(number, release);
-        self.line.push(Version {
+        self.rollback_stack.push(Version {
             number,
             shapes: version_shapes,
         });
-        if self.line.len() > ROLLBACKS_MAX + 1 {
-            self.line.remove(0);
+        if self.rollback_stack.len() > ROLLBACKS_MAX + 1 {
+            self.rollback_stack.remove(0);
         }
     }
 
     /// # Errors
     /// The reason why a rollback is impossible. It is the same in every partition.
     pub(super) fn check_rollback(&self) -> Result<(), String> {
-        let [.., target, active] = &self.line[..] else {
+        let [.., target, active] = &self.rollback_stack[..] else {
             return Err(
                 "there is no earlier version to return to: deploy the version that you want"
                     .to_owned(),
@@ -264,8 +266,8 @@ impl Versions {
     }
 
     pub(super) fn roll_back(&mut self) {
-        if self.line.len() > 1 {
-            self.line.pop();
+        if self.rollback_stack.len() > 1 {
+            self.rollback_stack.pop();
         }
     }
 
@@ -319,12 +321,12 @@ impl Versions {
     /// Drops the shapes and modules that no entity and no rollback needs. `stored` lists the shapes of entities and rows.
     pub(super) fn prune(&mut self, stored: impl Iterator<Item = (String, u32)>) {
         let mut ends: Vec<(String, u32)> = stored.collect();
-        ends.extend(self.line.iter().flat_map(|version| version.shapes.clone()));
+        ends.extend(self.rollback_stack.iter().flat_map(|version| version.shapes.clone()));
         let mut shapes: BTreeSet<_> = ends.iter().cloned().collect();
-        let mut modules: BTreeSet<_> = self.line.iter().map(|version| version.number).collect();
+        let mut modules: BTreeSet<_> = self.rollback_stack.iter().map(|version| version.number).collect();
         for (entity, from) in &ends {
             for to in self
-                .line
+                .rollback_stack
                 .iter()
                 .filter_map(|version| version.shapes.get(entity))
             {

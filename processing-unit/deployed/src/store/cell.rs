@@ -9,6 +9,9 @@
 //! | [`INDEX`], index number, scope, sort key, row key | the length of the sort key |
 //!
 //! No tag occurs in UTF-8, so rows need none, and come first.
+//!
+//! A *cell* is one key-value pair of an entity: a row, a timer, a row count or an index entry. The *schedule* orders the entity's
+//! timers by due time.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -285,6 +288,7 @@ impl<'a> CellRef<'a> {
     }
 
     pub(crate) fn timer_id(self) -> Option<TimerId> {
+        // Skips the tag and, in the schedule, the eight bytes of the time.
         let start = if self.tag() == SCHEDULE { 9 } else { 1 };
         let (name, key) = str::from_utf8(self.key().get(start..)?)
             .ok()?
@@ -316,7 +320,7 @@ impl<'a> CellRef<'a> {
     }
 }
 
-/// A row that a scan has found.
+/// The key and the value of a row that a scan has found.
 pub(crate) struct StoredRow(pub(crate) String, pub(crate) Json);
 
 impl StoredRow {

@@ -1,4 +1,8 @@
 //! Uncommitted changes of one entity. Dropping a draft undoes them.
+//!
+//! A *cell* is one key-value pair of an entity: a row, a timer, a row count or an index entry. A *shape* is a schema of stored
+//! state, identified by the unit version that introduced it. An entity's *generation* is the version of its type's set of indexes
+//! up to which it is backfilled.
 
 use std::sync::Arc;
 
@@ -173,6 +177,7 @@ impl Draft {
         )
     }
 
+    /// The number of rows in a collection.
     pub(crate) fn count(&self, collection: &str) -> u64 {
         let found = self.get(&[&[COUNT], collection.as_bytes()].concat());
         found.and_then(CellRef::value).unwrap_or(0)
@@ -242,7 +247,7 @@ impl Draft {
         self.index_row(key, old.map(|row| row.value), value)
     }
 
-    /// Replaces the index entries of a row's old value, where they exist, with those of its new one.
+    /// Replaces the index entries of a row's old value with those of its new one. Returns the reason if indexing fails.
     pub(crate) fn index_row(
         &mut self,
         key: &str,

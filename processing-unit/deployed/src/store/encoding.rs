@@ -1,4 +1,8 @@
 //! The two encodings of an entity in a snapshot.
+//!
+//! The *plain* encoding is the original one, and has no indexes. The other stores the entity's cells as they are. A *cell* is one
+//! key-value pair of an entity: a row, a timer, a row count or an index entry. A *shape* is a schema of stored state, identified
+//! by the unit version that introduced it.
 
 use grid_core::{CodecError, Timestamp, codec};
 use serde_bytes::Bytes;

@@ -1,4 +1,7 @@
 //! A stored entity, in one of two forms. No outcome and no snapshot depends on the form.
+//!
+//! A small entity is *packed* into one allocation, and a large one is a persistent tree of cells. A *cell* is one key-value pair
+//! of an entity: a row, a timer, a row count or an index entry.
 
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
@@ -44,7 +47,7 @@ impl<'a> EntityName<'a> {
 /// A clone shares all data with the original, and is not affected by its later changes.
 #[derive(Clone, Debug)]
 pub(crate) enum Entity {
-    /// The names, the totals and each cell, every part after its length in two bytes.
+    /// The names, the totals, then the cells. Each of these parts has a two-byte length prefix.
     Packed(Arc<[u8]>),
     Large(Arc<Tree>),
 }

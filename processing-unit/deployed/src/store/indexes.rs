@@ -1,4 +1,9 @@
 //! The indexes that a partition maintains for one entity type. Snapshots store these types by field position.
+//!
+//! Each entity stores its own index entries as *cells* (key-value pairs). An index covers either the rows of one collection or
+//! the entity's *state*, its main value. A *listing* enumerates a type's entities by ID. Index numbers and *generations*
+//! (versions of a type's set of indexes) come from one counter per unit. Each entity records the generation up to which it is
+//! backfilled.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,37 +13,38 @@ use crate::ordering::Index;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct IndexDefinition {
-    /// Never reused within a unit. An entity whose generation has reached this number has all its entries.
+    /// The index's ID, never reused within a unit. An entity is fully indexed once its generation is at least this number.
     pub(crate) number: u32,
     pub(crate) name: String,
-    /// `None` for the state.
+    /// The indexed collection; `None` for an index on the state, and for a listing.
     pub(crate) collection: Option<String>,
-    /// `None` for a listing, which has one entry for each entity.
+    /// The fields to sort by; `None` for a listing, which has one entry for each entity.
     pub(crate) order: Option<Index>,
-    /// Whether it is also kept over all entities of the type.
+    /// Whether clients may query the index across entities. The partition then also keeps one merged copy of all entries.
     is_shared: bool,
 }
 
 impl IndexDefinition {
+    /// The common prefix of the keys of this index's cells.
     pub(crate) const fn prefix(&self) -> [u8; 6] {
         index_prefix(self.number, if self.is_shared { SHARED } else { LOCAL })
     }
 
-    /// The key under which an entry's row is stored.
+    /// The full key of an indexed value: `collection/row_key`, or the empty key for the state.
     pub(crate) fn stored_key(&self, row_key: &str) -> String {
         let collection = self.collection.as_deref();
         collection.map_or_else(String::new, |name| [name, "/", row_key].concat())
     }
 
-    /// The reason of the transient error for an index that is not complete yet.
-    pub(crate) fn unfilled(&self) -> String {
+    pub(crate) fn backfill_message(&self) -> String {
         format!(
             "the index `{}` is still being filled: try again later",
             self.name
         )
     }
 
-    /// A row's entry. A row that cannot be indexed gets a marker instead, and sets `error`.
+    /// Builds a row's index entry; `None` if the row lacks an indexed field. If a field cannot be indexed, sets `error` and
+    /// returns an `UNINDEXED` marker, by which the unit's status counts the row as skipped.
     pub(super) fn entry(
         &self,
         row_key: &str,
@@ -69,9 +75,9 @@ impl IndexDefinition {
     }
 
     fn has_same_entries(&self, other: &Self) -> bool {
-        let [fields, others] =
+        let [fields, other_fields] =
             [self, other].map(|index| index.order.as_ref().map(|order| &order.fields));
-        (&self.collection, fields, self.is_shared) == (&other.collection, others, other.is_shared)
+        (&self.collection, fields, self.is_shared) == (&other.collection, other_fields, other.is_shared)
     }
 }
 
@@ -83,9 +89,10 @@ pub(crate) struct Indexes {
 }
 
 impl Indexes {
-    /// The indexes of another version of the type. An index keeps its entries if they stay the same, also under a new name.
+    /// Returns the indexes for a newly activated version of the type. An unchanged or merely renamed index keeps its number, and
+    /// so needs no backfill. New numbers come from `last_number`, the unit's counter.
     pub(crate) fn updated(mut self, declared: &EntityType, last_number: &mut u32) -> Self {
-        let mut earlier = std::mem::take(&mut self.all);
+        let mut unmatched = std::mem::take(&mut self.all);
         let mut next_number = || {
             *last_number += 1;
             self.generation = *last_number;
@@ -104,16 +111,17 @@ impl Indexes {
                 is_shared: item.has_roles(),
             };
             // An index that is still declared does not give its entries to a new index with the same definition.
-            let is_free = |old: &IndexDefinition| {
+            let is_reusable = |old: &IndexDefinition| {
                 old.name == item.name || declared.item(item.kind, &old.name).is_none()
             };
-            let same = earlier
+            let same = unmatched
                 .iter()
-                .position(|old| old.has_same_entries(&index) && is_free(old));
-            index.number = same.map_or_else(&mut next_number, |at| earlier.remove(at).number);
+                .position(|old| old.has_same_entries(&index) && is_reusable(old));
+            index.number = same.map_or_else(&mut next_number, |at| unmatched.remove(at).number);
             self.all.push(index);
         }
-        if !earlier.is_empty() {
+        // The unmatched indexes are dropped. A new generation makes the background sweep remove their entries.
+        if !unmatched.is_empty() {
             next_number();
         }
         self
@@ -123,7 +131,7 @@ impl Indexes {
         self.all.iter().find(|index| index.name == name)
     }
 
-    /// The indexes of a stored value, each with the value's key within its collection.
+    /// The indexes that cover the value with this full key, each with the key stripped of `collection/`.
     pub(super) fn covering<'a>(
         &'a self,
         key: &'a str,

@@ -1,4 +1,7 @@
 //! An entity's shape and the sums over its cells, so that no limit or status needs to visit them.
+//!
+//! A *cell* is one key-value pair of an entity: a row, a timer, a row count or an index entry. A *shape* is a schema of stored
+//! state, identified by the unit version that introduced it.
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -20,7 +23,7 @@ pub(crate) struct Totals {
     /// The logical size of the values and timers. The entity exists while it is above 0.
     pub(crate) data_bytes: u64,
     pub(crate) index_bytes: u64,
-    /// The size of the entity's entries in the indexes over all entities. It counts only for the unit.
+    /// The size of the entity's entries in cross-entity indexes. It counts towards the unit's limit, not the entity's.
     pub(crate) shared_bytes: u64,
     /// Includes the state.
     pub(crate) rows: u64,
@@ -29,6 +32,7 @@ pub(crate) struct Totals {
     /// The timers that have not failed.
     pub(crate) timers: u64,
     pub(crate) failed_timers: u64,
+    /// The time of the earliest timer.
     pub(crate) due: Option<Timestamp>,
 }
 

@@ -1,4 +1,8 @@
 //! The entities that one call works on.
+//!
+//! A *draft* is an entity with its uncommitted changes. A *shape* is a schema of stored state, identified by the unit version
+//! that introduced it. An *allowance* is the number of further timers and messages that a task may cause in a chain; it ends
+//! endless loops.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +25,7 @@ pub(crate) type Seed = (Timestamp, u128);
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Access {
     /// The whole entity, at the fuel costs that apply below `LEVEL_LARGE_UNITS`.
-    Small,
+    Legacy,
     #[default]
     Full,
     /// For a migration that leaves the rows for later.

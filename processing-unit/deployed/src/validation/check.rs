@@ -1,4 +1,7 @@
 //! Applies a compiled schema to a value. A message names the field but never quotes its value, which may be personal data.
+//!
+//! Work is charged as *fuel*, which bounds a check's time. A parameter `first` is the index in `Check::checked` at which the
+//! current subschema's fields begin.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,4 +1,9 @@
 //! The imports that read and write the selected entity's state and rows. Reads see the call's own writes.
+//!
+//! An *import* is a host function that the module calls. A *member* is an entity that the call uses: the called one, or another
+//! of its group. The *selected* member is the called entity until the module calls `select`. A *shape* is a schema of stored
+//! state, identified by the unit version that introduced it. A *cell* is one key-value pair of an entity: a row, a timer, a row
+//! count or an index entry.
 
 use std::ops::Bound;
 
@@ -111,7 +116,7 @@ impl Frame {
 
     pub(crate) fn next_key(&mut self, key: &[u8]) -> Result<i32, Stop> {
         self.check_row_access()?;
-        if self.access == Access::Small && self.has_written {
+        if self.access == Access::Legacy && self.has_written {
             self.effects.extra_fuel += COPY_FUEL * std::mem::take(&mut self.uncopied_rows);
         }
         let next = self.metered_read(|frame, fuel, _| {
@@ -241,7 +246,7 @@ impl Frame {
             )));
         };
         if draft.totals().generation < index.number {
-            return Err(Outcome::Busy(index.unfilled()));
+            return Err(Outcome::Busy(index.backfill_message()));
         }
         // The cursor and the values usually come from the caller's input.
         let bounds = range.bounds(order).map_err(|message| Outcome::Rejected {

@@ -1,4 +1,7 @@
 //! The imports that buffer the selected entity's events, timers, messages, webhooks and requests.
+//!
+//! An *import* is a host function that the module calls. The *selected* entity is the called one, or the member of its group that
+//! the module has chosen with `select`.
 
 use grid_core::Timestamp;
 

@@ -1,10 +1,14 @@
 //! Sends requests, and turns their answers and timeouts into replies.
+//!
+//! An *answer* is the receiver's response, and a *reply* is the queued call of the sender's handler for it. `not_done` means that
+//! the request had no effect. `unknown` means that it may have had one, and that a final answer may follow. An *allowance* is the
+//! number of further timers and messages that a task may cause in a chain; it ends endless loops.
 
 use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::{ENTITIES, OpenRequest};
+use super::{ENTITY_REQUESTS, OpenRequest};
 use crate::interface::{Audience, Kind};
 use crate::json::Json;
 use crate::limits::{BACKLOG_BYTES_MAX, CHAIN_MAX};
@@ -106,7 +110,7 @@ impl UnitContext<'_> {
         kind: Kind,
         requests: &[Outgoing],
     ) -> Result<(), String> {
-        // One request in place of an answered one, such as a refund, adds nothing.
+        // A reply handler's first request, such as a refund, replaces the answered one, and so needs no more memory.
         let adds_data = requests.len() > usize::from(kind == Kind::Reply);
         if adds_data && self.entry.is_memory_full() {
             return Err(MEMORY_FULL.to_owned());
@@ -126,7 +130,7 @@ impl UnitContext<'_> {
                     self.unit
                         .quotas
                         .check_message(to, kind, requests.len() as u32)?;
-                    self.unit.requests.has_room_for(ENTITIES)
+                    self.unit.requests.has_room_for(ENTITY_REQUESTS)
                 }
                 Target::Service(_) => {
                     self.unit.requests.has_room_for(name) && self.entry.may_enqueue()
@@ -158,7 +162,7 @@ impl UnitContext<'_> {
         let mut open = OpenRequest {
             from: from.clone(),
             to: None,
-            service: ENTITIES.to_owned(),
+            service: ENTITY_REQUESTS.to_owned(),
             reply: request.reply,
             context: request.context,
             allowance,

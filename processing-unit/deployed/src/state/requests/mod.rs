@@ -24,7 +24,7 @@ use crate::names::Address;
 use crate::requests::{OPEN_REQUESTS_MAX, UNIT_REQUESTS_MAX};
 
 /// The placeholder service name under which requests to entities are counted.
-const ENTITIES: &str = "";
+const ENTITY_REQUESTS: &str = "";
 
 /// A request without a final answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ struct OpenRequest {
     from: Address,
     /// `None` for a request to a service.
     to: Option<Address>,
-    /// The service's name, or [`ENTITIES`].
+    /// The service's name, or [`ENTITY_REQUESTS`].
     service: String,
     /// The reply handler's name.
     reply: String,
@@ -70,7 +70,7 @@ impl Requests {
     pub(super) fn blocked(&self) -> impl Iterator<Item = String> {
         let full = self.counts.keys().filter(|name| !self.has_room_for(name));
         full.map(|name| match name.as_str() {
-            ENTITIES => "requests to entities".to_owned(),
+            ENTITY_REQUESTS => "requests to entities".to_owned(),
             name => format!("service {name}"),
         })
     }
