@@ -19,6 +19,7 @@ download() {
     ! have timeout || limit=(timeout --foreground --kill-after=10 "$install_seconds_max")
     for ((attempt = 1; attempt <= install_attempts_max; attempt++)); do
         ${limit[@]+"${limit[@]}"} "$@" && return || status=$?
+        # Only a timeout is retried: `timeout` exits with 124, or with 137 if it had to kill the command.
         ((status == 124 || status == 137)) || break
         echo "A download did not finish in $install_seconds_max s (attempt $attempt of $install_attempts_max)." \
             "On a slow network, raise INSTALL_SECONDS_MAX." >&2
@@ -37,7 +38,7 @@ want_package() {
     [[ " ${wanted_packages[*]-} " == *" $1 "* ]] || wanted_packages+=("$1")
 }
 
-# want NAME COMMAND...
+# want NAME COMMAND...: queues the command that installs a tool. NAME describes the tool to the user.
 want() {
     wanted_names+=("$1")
     wanted_commands+=("$(printf '%q ' "${@:2}")")
@@ -54,13 +55,13 @@ want_from_conda() {
 
 # sudo asks for a password only in a terminal.
 install_packages() {
-    local become=(env)
+    local as_root=(env)
     if [[ "$(id -u)" != 0 ]]; then
         have sudo || return 1
-        if [[ -t 0 ]]; then become=(sudo env); else become=(sudo -n env); fi
+        if [[ -t 0 ]]; then as_root=(sudo env); else as_root=(sudo -n env); fi
     fi
-    have apt-get && "${become[@]}" apt-get update -qq &&
-        "${become[@]}" DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
+    have apt-get && "${as_root[@]}" apt-get update -qq &&
+        "${as_root[@]}" DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 }
 
 # unpack_packages FOLDER PACKAGE...: needs no root, and starts no service.

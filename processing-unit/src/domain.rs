@@ -28,7 +28,8 @@ pub trait Domain {
     /// the same after a restore.
     fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64;
 
-    /// The entities of a slot that may be large, to be watched after a restore. Others are watched from their next command.
+    /// The entities of a slot that may be large, which refill the [`WatchList`](crate::budget::WatchList) after a restore.
+    /// Other entities enter it with their next command.
     fn large_entities(&self, _: Slot) -> Vec<Uuid> {
         Vec::new()
     }

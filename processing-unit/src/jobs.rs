@@ -18,7 +18,7 @@ pub fn decode_result<T: DeserializeOwned>(result: Option<&[u8]>) -> Option<T> {
 /// Encodes a job's result for the log.
 #[must_use]
 pub fn encode_result(result: &impl Serialize) -> Vec<u8> {
-    // An empty result counts as declined, but encoding these types cannot fail.
+    // Encoding these types cannot fail. If it did, `decode_result` would treat the empty result as an abandoned job.
     to_bytes(result).unwrap_or_default()
 }
 
@@ -40,6 +40,7 @@ pub enum JobClass {
 }
 
 impl JobClass {
+    /// Whether the partition's outbox accepts another job of this class.
     pub fn has_room<C>(self, context: &ApplyContext<'_, C>) -> bool {
         let eighths_left_free = match self {
             _ if context.feature_level() < LEVEL_OUTBOX_SHARES => 4,

@@ -1,4 +1,6 @@
 //! The type-erased interface between the platform and the space that a grid runs, whose types only its own crate can name.
+//!
+//! A space is the state machine of a partition: the platform alone, or the platform with applications.
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -17,7 +19,7 @@ use crate::units::{self, UnitsSpace};
 pub trait UnitKind: Debug + Send + Sync {
     fn space(&self) -> &'static dyn SpaceKind;
 
-    /// Implement it with [`change_at`].
+    /// The change event at `index` of a batch. Implement it with [`change_at`].
     fn change<'a>(&self, batch: &'a dyn Batch, index: usize) -> &'a dyn AnyChange;
 
     /// `None` if the state belongs to another space.

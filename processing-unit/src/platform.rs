@@ -1,4 +1,5 @@
-//! The space of a grid without applications.
+//! The space (a partition's state machine) of a grid without applications. It dispatches to three domains: deployed units, work
+//! that is suspended after a panic, and `unread` cross-partition messages, which cannot be decoded yet.
 
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::wire_codec::{self, WireCodec};
@@ -185,7 +186,7 @@ impl Space for Platform {
         due.into_iter().flatten().min()
     }
 
-    /// Released work is due before every other deadline.
+    /// Stored work that is released for delivery, as after an operator's resume, is due before every other deadline.
     fn next_deadline_entity(&self) -> Option<Uuid> {
         let released = self.suspensions.next_deadline_entity();
         released.or_else(|| self.units.next_deadline_entity())

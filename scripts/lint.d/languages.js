@@ -5,7 +5,7 @@ import { placeholdersOf, uses } from "./sentences.js";
 
 /** The language of the keys: its file has plurals only. */
 const SOURCE = "en";
-/** A form that only larger numbers take, as millions do in French, may be left to `other`. */
+/** The counts whose plural forms a translation must have. A form for larger ones, such as French millions, may fall back to `other`. */
 const COUNTS = Array.from({ length: 1_000 }, (_, count) => count);
 
 const faults = new Set();
@@ -13,6 +13,7 @@ const fault = (file, sentence, what) => faults.add(`${file}: ${JSON.stringify(se
 
 /** Maps each sentence to its file and whether it takes a count. */
 const used = new Map();
+// `given` lists the placeholder names that the call passes, or is null if they are dynamic.
 for (const { file, sentence, given } of uses()) {
   if (sentence === null) {
     fault(file, "t(…)", "must be given its sentence as a plain literal in double quotes");

@@ -53,13 +53,14 @@ pub enum Step {
     DoneBatched(Vec<u8>),
     /// The attempt succeeded, and the job continues after this delay.
     Again(Duration),
-    /// The job waits for this long, for this reason.
+    /// The job is postponed by this delay, and its failure count is reset. Operators see the reason as its last error.
     Waits(Duration, String),
     /// The service is rate limiting, which does not count against the job.
     Busy,
     /// The service is unreachable. The job is retried without limit, after this delay if one is given.
     Unreachable(Option<Duration>, String),
     /// The service rejected the job. After too many failures it is given up, until an operator retries it.
+    /// Preceding `Unreachable` attempts count as failures too.
     Refused(String),
     /// As `Refused`, with at least the delay that the service requested.
     RetryAfter(Duration, String),

@@ -26,6 +26,7 @@ pub struct ExternalService {
     pub name: String,
     /// Its host and port, as configured.
     pub host: String,
+    /// The current outage; `None` while the service works.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trouble: Option<Outage>,
 }
@@ -84,7 +85,7 @@ pub enum RequestOutcome<'a> {
     Inconclusive,
 }
 
-/// Requests of one kind.
+/// The last success of one kind of request, and its failures since then.
 #[derive(Clone, Debug, Default)]
 struct KindStatus {
     succeeded_at: Option<Instant>,
@@ -103,7 +104,7 @@ struct FailureStreak {
 struct OutageState {
     kinds: BTreeMap<&'static str, KindStatus>,
     logged_at: Option<Instant>,
-    unlogged: u32,
+    failures_since_log: u32,
 }
 
 impl OutageState {
@@ -145,19 +146,19 @@ impl OutageState {
 
     /// Counts a failure. If a log line is due, returns the number of failures since the previous one.
     fn count_for_log(&mut self, now: Instant) -> Option<u32> {
-        self.unlogged = self.unlogged.saturating_add(1);
+        self.failures_since_log = self.failures_since_log.saturating_add(1);
         if self.logged_at.is_some_and(|at| now < at + LOG_INTERVAL) {
             return None;
         }
         self.logged_at = Some(now);
-        Some(std::mem::take(&mut self.unlogged))
+        Some(std::mem::take(&mut self.failures_since_log))
     }
 
     fn failing(&self) -> impl Iterator<Item = &FailureStreak> {
         self.kinds.values().filter_map(|kind| kind.failing.as_ref())
     }
 
-    /// A single failure is not an outage, however long ago it was.
+    /// The outage lasts until the latest failure, not until now, so a single old failure does not grow into a long outage.
     fn current(&self) -> Option<Outage> {
         let since = self.failing().map(|failing| failing.since).min()?;
         let last = self.failing().max_by_key(|failing| failing.last_at)?;

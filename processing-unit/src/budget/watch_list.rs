@@ -12,16 +12,17 @@ const WATCHED_FROM_DIVISOR: u64 = 2_048;
 /// When more are watched, the emptier half is dropped.
 const WATCHED_MAX: usize = 1_024;
 
-/// Entities with the share of their budget that they had used when they were last seen.
+/// Entities with the millionths of their budget that they had used when they were last seen.
 #[derive(Debug, Default)]
 pub struct WatchList(BTreeMap<Uuid, u64>);
 
 impl WatchList {
+    /// Records an entity's current size, unless it is too small to be listed.
     pub fn note(&mut self, entity: Uuid, bytes: u64, budget_bytes: u64) {
         if bytes == 0 || bytes < budget_bytes / WATCHED_FROM_DIVISOR {
             return;
         }
-        self.0.insert(entity, share(bytes, budget_bytes));
+        self.0.insert(entity, used_millionths(bytes, budget_bytes));
         if self.0.len() > WATCHED_MAX {
             let mut all: Vec<_> = std::mem::take(&mut self.0).into_iter().collect();
             all.sort_by_key(|(_, share)| Reverse(*share));
@@ -37,13 +38,12 @@ impl WatchList {
     ) -> Vec<(Uuid, (u64, u64))> {
         let sizes = self.0.keys().map(|entity| (*entity, measure(*entity)));
         let mut sizes: Vec<_> = sizes.filter(|(_, (bytes, _))| *bytes > 0).collect();
-        sizes.sort_by_key(|(_, (bytes, budget_bytes))| Reverse(share(*bytes, *budget_bytes)));
+        sizes.sort_by_key(|(_, (bytes, budget_bytes))| Reverse(used_millionths(*bytes, *budget_bytes)));
         sizes.truncate(limit);
         sizes
     }
 }
 
-/// In millionths.
-const fn share(bytes: u64, budget_bytes: u64) -> u64 {
+const fn used_millionths(bytes: u64, budget_bytes: u64) -> u64 {
     bytes.saturating_mul(1_000_000) / budget_bytes
 }

@@ -1,4 +1,6 @@
 //! A domain's index of deadlines, in which the deadlines of single entities can be suspended.
+//!
+//! An entity is suspended when an operator skips one of its deadlines that panicked; see [`crate::suspension`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +19,7 @@ impl DeadlineKey for Uuid {
     }
 }
 
+/// The owning entity, and the object's ID within it.
 impl DeadlineKey for (Uuid, Uuid) {
     fn entity(self) -> Uuid {
         self.0
@@ -75,7 +78,7 @@ impl<K: DeadlineKey> Deadlines<K> {
         self.first().map(|(_, key)| key.entity())
     }
 
-    /// Suspending scans the whole index.
+    /// Suspends or resumes all deadlines of an entity. Suspending scans the whole index.
     pub fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
         if is_suspended {
             let deadlines = self

@@ -1,7 +1,7 @@
 //! Values that are stored by field name, inside containers that are stored by field position.
 //!
 //! The log, snapshots and messages between nodes store types by position, so such types can gain
-//! no field. A [`Named`] value is MessagePack with names: a field that is `None` is left out, and an unknown one is rejected.
+//! no field. A [`Named`] value is MessagePack with names: its type can leave out a field that is `None`, and reject unknown ones.
 
 use std::cell::Cell;
 

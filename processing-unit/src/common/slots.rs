@@ -1,5 +1,7 @@
 //! The state that a domain keeps per slot, and its encoding.
 //!
+//! A slot is a fixed share of the entity IDs, and the unit of snapshots. A view is a copy-on-write clone, from which a snapshot is encoded.
+//!
 //! Entities are encoded one by one, after their count, so that no single decoded value grows with their
 //! number.
 

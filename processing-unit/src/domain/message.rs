@@ -27,7 +27,8 @@ pub trait Rejection {
     fn code(&self) -> &'static str;
 }
 
-/// Declares a domain's `Rejection`. Each variant has an error code, either the domain's own or a `shared` one.
+/// Declares a domain's `Rejection`. Each variant has an error code, either the domain's own or, if marked `shared`, one that
+/// several domains use.
 #[macro_export]
 macro_rules! rejections {
     ($($(#[$attribute:meta])* $Name:ident $(($Payload:ty))? $({$($field:tt)*})?
@@ -227,7 +228,7 @@ pub enum Audience {
         topic: &'static str,
         /// The ID of the entity.
         entity: Uuid,
-        /// A staff member who is excluded, because users do not count as staff in their own cases.
+        /// A staff member who is excluded, because the change concerns them as a customer.
         but: Option<UserId>,
     },
     /// One user.

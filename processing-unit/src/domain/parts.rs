@@ -6,6 +6,7 @@ use serde_bytes::ByteBuf;
 use super::Domain;
 use crate::common::slots::SlotsView;
 
+/// A snapshot view of each domain, with the domain's stored name.
 #[derive(Debug)]
 pub struct NamedViews(Vec<(&'static str, Box<dyn SlotsView>)>);
 
@@ -24,6 +25,7 @@ impl NamedViews {
         slots
     }
 
+    /// The name and encoded state of each domain that has state in the slot.
     pub fn parts(&self, slot: Slot) -> Result<Vec<(&'static str, ByteBuf)>, CodecError> {
         let mut parts = Vec::new();
         for (name, view) in self.0.iter().filter(|(_, view)| view.has(slot)) {

@@ -1,4 +1,6 @@
 //! One page of a partition's records, bounded in count and in bytes.
+//!
+//! A record is the current state of an object, as one row in SQL. A page's cursor is a slot and the number of its records to skip.
 
 use grid_core::Slot;
 use grid_core::key::SLOT_COUNT;
@@ -7,7 +9,7 @@ use serde::Serialize;
 use crate::common::weight::weigh;
 
 /// A page ends with the slot that brings it to this many records.
-const RECORDS_LISTED_MIN: usize = 1_000;
+const PAGE_RECORDS_TARGET: usize = 1_000;
 /// The response to a `RecordPage` query also ends within a slot, at this logical size in bytes.
 pub const RECORD_PAGE_BYTES_MAX: u64 = 1 << 20;
 
@@ -21,7 +23,7 @@ pub struct RecordPage<Record> {
     is_truncated: bool,
     skip: u64,
     bytes_left: u64,
-    has_unit_rows: bool,
+    includes_unit_rows: bool,
 }
 
 impl<Record: Serialize> RecordPage<Record> {
@@ -33,19 +35,19 @@ impl<Record: Serialize> RecordPage<Record> {
             is_truncated: false,
             skip,
             bytes_left: bytes_max,
-            has_unit_rows: true,
+            includes_unit_rows: true,
         }
     }
 
     /// A page without a size limit. It leaves out the rows of deployed units, of which one slot may have millions.
     pub const fn without_unit_rows() -> Self {
         let mut page = Self::new(0, u64::MAX);
-        page.has_unit_rows = false;
+        page.includes_unit_rows = false;
         page
     }
 
     pub(crate) const fn takes_unit_rows(&self) -> bool {
-        self.has_unit_rows && !self.is_truncated
+        self.includes_unit_rows && !self.is_truncated
     }
 
     /// Fills the page, starting at slot `first`. Returns its records, and the slot and skip count of the next page.
@@ -59,7 +61,7 @@ impl<Record: Serialize> RecordPage<Record> {
             if self.is_truncated {
                 return (self.records, Some((slot.number(), self.slot_offset)));
             }
-            if self.records.len() >= RECORDS_LISTED_MIN {
+            if self.records.len() >= PAGE_RECORDS_TARGET {
                 return (self.records, Some((slot.number() + 1, 0)));
             }
             (self.skip, self.slot_offset) = (0, 0);

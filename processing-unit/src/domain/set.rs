@@ -1,4 +1,6 @@
 //! The work that spans all domains of a partition: [suspensions](crate::suspension), late deliveries and due deadlines.
+//!
+//! A step is one command, deadline, message or job result within a log entry. An operator can skip a step that panics.
 
 use std::ops::Deref;
 
@@ -21,11 +23,12 @@ pub trait DomainSet<C: From<Change>> {
 
     fn suspensions(&mut self) -> &mut SuspensionSpace<impl WorkDetails>;
 
+    /// The cross-partition messages that cannot be decoded yet.
     fn unread(&mut self) -> &mut Unread;
 
     fn set_suspended(&mut self, entity: Uuid, is_suspended: bool);
 
-    /// Fires the earliest deadline if it is due, and returns whether it was.
+    /// Fires the earliest deadline if it is due, and returns whether one fired.
     fn fire_next(&mut self, context: &mut ApplyContext<C>) -> bool;
 
     /// Delivers a cross-partition message, or stores it until it can be read.
@@ -46,7 +49,7 @@ pub trait DomainSet<C: From<Change>> {
             self.deliver_late(context, Work::Message(message));
         }
         if has_readable && level >= LEVEL_FAULT_ISOLATION {
-            // These messages are the next deadlines now, and the caller must learn their entity first.
+            // These messages are now the next deadlines. The caller must read their entity before they fire, to attribute a panic.
             return;
         }
         for _ in 0..limit {

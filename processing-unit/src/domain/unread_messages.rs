@@ -23,7 +23,8 @@ use crate::domain::Domain;
 use crate::domain::message::Notice;
 use crate::moment::Moment;
 
-/// The interval between attempts to decode the messages, in ms. Its tick brings a new feature level to an idle partition.
+/// The interval between attempts to decode the messages, in ms. Each attempt causes a log entry, from which an idle partition
+/// learns of a new feature level.
 const RETRY_INTERVAL_MS: u64 = 3_600_000;
 /// The most senders that an answer names.
 const SENDERS_LISTED_MAX: usize = 100;
@@ -52,7 +53,8 @@ pub struct UnreadMessages {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct StoredMessage {
     at: Timestamp,
-    letter: PartitionMessage,
+    #[serde(rename = "letter")]
+    message: PartitionMessage,
 }
 
 /// The messages to one slot's entities, in order of arrival.
@@ -78,7 +80,7 @@ impl Unread {
         self.count += 1;
         let stored = StoredMessage {
             at: now,
-            letter: message.clone(),
+            message: message.clone(),
         };
         let slot = self.slots.get_mut(Slot::of(message.to));
         slot.0.push(Arc::new(Named(stored)));
@@ -103,7 +105,7 @@ impl Unread {
         let mut taken = Vec::new();
         for slot in SlotsView::slots(&self.slots) {
             self.slots.get_mut(slot).0.retain(|stored| {
-                let message = &stored.0.letter;
+                let message = &stored.0.message;
                 let is_taken = taken.len() < limit && read::<N>(level, message).is_some();
                 if is_taken {
                     taken.push(message.clone());
@@ -129,7 +131,7 @@ impl Unread {
         let mut senders: BTreeMap<Uuid, UnreadMessages> = BTreeMap::new();
         let all = self.slots.iter().flat_map(|(_, slot)| &slot.0);
         for Named(stored) in all.map(|stored| &**stored) {
-            let from = stored.letter.from;
+            let from = stored.message.from;
             let since = Moment(stored.at);
             let summary = senders.entry(from).or_insert(UnreadMessages {
                 from,

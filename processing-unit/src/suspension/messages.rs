@@ -1,4 +1,6 @@
 //! The commands, queries and change events of suspended work.
+//!
+//! Work is suspended when an operator skips a deadline, cross-partition message or job result that panicked.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -137,7 +139,7 @@ pub enum Change {
     CommandSkipped {
         key: String,
     },
-    /// The item is not decoded either, so it has no `money` or `payment_id`.
+    /// Work was skipped and stored. Decoding it could panic again, so the item has no `money` or `payment_id`.
     Suspended(Box<Item>),
     Resumed {
         entity: Uuid,

@@ -1,4 +1,6 @@
 //! Stores suspended work in its entity's slot, in the order of arrival.
+//!
+//! Work is suspended when an operator skips it after a panic. A resume releases it, and it is then delivered as a deadline.
 
 use std::marker::PhantomData;
 
@@ -22,8 +24,10 @@ use crate::moment::Moment;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Work {
+    /// All deadlines of this entity.
     Deadlines(Uuid),
     Message(PartitionMessage),
+    /// A job and its encoded result, which is `None` if an operator abandoned the job.
     JobResult(OutboxJob, Option<ByteBuf>),
 }
 
@@ -49,6 +53,7 @@ struct StoredItem {
     id: Uuid,
     since: Timestamp,
     work: Work,
+    /// Whether the item was not skipped itself, and only waits for its turn.
     is_queued: bool,
     /// Whether it is delivered as soon as its entity's deadlines fire.
     is_released: bool,
@@ -140,8 +145,8 @@ impl<D: WorkDetails> SuspensionSpace<D> {
         });
     }
 
-    /// Queues a message behind a stored one of the same sender, so that a release never overtakes its reservation. Returns
-    /// `false` if the message must be delivered now.
+    /// Queues a message behind a stored one of the same sender, so that their order holds: money must be reserved before it is freed.
+    /// Returns `false` if the message must be delivered now.
     pub fn queue_if_blocked(
         &mut self,
         context: &mut ApplyContext<impl From<Change>>,

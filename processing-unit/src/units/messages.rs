@@ -1,4 +1,6 @@
-//! Declares the messages of deployed units to the table of domains.
+//! Implements the traits of [`crate::domain::message`] for deployed units: routing, feature levels, change events and SQL records.
+//!
+//! `of` is the address of the entity that a row or event belongs to. `home` is a fixed key that routes to one partition.
 
 pub use deployed::requests::ServiceRequest;
 use deployed::{Address, Audience, NoticeBody};
@@ -99,7 +101,7 @@ impl message::ChangeEvent for Change {
     fn kind(&self) -> ChangeKind {
         match self {
             Self::Stored(row) => ChangeKind::logged("unit_stored", row.of.key),
-            // The index for replays covers this name. Another would need a slow migration of `changes`.
+            // Shares the name above, which the SQL index for replays covers. A new name would need a slow migration of the table `changes`.
             Self::Space(change) => ChangeKind::logged("unit_stored", change.id),
             Self::Event(event) if event.audience == Audience::Private => {
                 ChangeKind::logged("unit_event", event.of.key)

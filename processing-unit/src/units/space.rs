@@ -24,13 +24,14 @@ use crate::messages::{self, Task};
 use crate::moment::Moment;
 use crate::webhook::{Webhook, WebhookOutcome};
 
-/// A step of the entry's work budget takes about as long as this much fuel.
+/// A step of the entry's work budget takes about as long as this much fuel, the measure of executed WebAssembly instructions.
 const FUEL_PER_STEP: u64 = 2;
 
 /// All deployed units of a partition.
 #[derive(Debug, Default)]
 pub struct UnitsSpace(Units);
 
+/// The log entry being applied, through which units get the time and random numbers, and emit their effects.
 struct CurrentEntry<'a, 'b, C>(&'a mut ApplyContext<'b, C>);
 
 impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
@@ -233,7 +234,8 @@ impl UnitsSpace {
         slots.map(|slot| self.0.rows(slot).count() as u64).sum()
     }
 
-    /// The rows after `last`, which then names the last of them. Start with `None`; the result is `None` after all slots.
+    /// The next page of rows. `last` is the cursor, an entity ID and row key, and this call advances it.
+    /// Start with `None`; the result is `None` after all slots.
     pub fn next_rows(&self, last: &mut Option<(Uuid, String)>) -> Option<Vec<Row>> {
         let rest_of_slot = last.clone().map(|after| self.query(&Query::Rows { after }));
         let rows = match rest_of_slot {

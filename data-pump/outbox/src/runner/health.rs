@@ -1,4 +1,6 @@
 //! Reports each queue as an instance of a background job. A queue fails while its attempts fail and none succeeds.
+//!
+//! `Job` here is the handle through which a background task reports its health, not an outbox job.
 
 use std::time::Duration;
 
@@ -8,7 +10,8 @@ use super::progress::Progress;
 use crate::job::{QueueSpec, REQUEST_QUEUE, Step, WEBHOOK_QUEUE};
 use crate::job_runner::JobRunner;
 
-/// The grace period of a queue. A single email may be deferred for minutes, and a service's outage has its own, earlier health finding.
+/// How long a queue may fail before it is reported. A single email may be deferred for minutes,
+/// and a service's outage has its own, earlier health finding.
 pub const QUEUE_GRACE: Duration = Duration::from_secs(900);
 
 static WEBHOOKS: JobSpec = JobSpec::new(

@@ -1,4 +1,7 @@
 //! Runs the outbox jobs of the partitions that this node leads.
+//!
+//! One loop scans the partitions for unfinished jobs (the field `errands`), queues them, starts the attempts that are due, and
+//! commits their results to the log. `Job` is not an outbox job, but the handle through which a background task reports its health.
 
 mod batched_results;
 pub(crate) mod health;
@@ -36,7 +39,8 @@ use progress::{ExternalServices, Progress};
 use queues::Queues;
 use schedule::{ErrorUpdate, JobId, JobProfile, JobState, NextAttempt};
 
-/// Attempts after which a rejected job is left to an operator. With backoff they take an hour.
+/// A rejection gives a job up once this many attempts in a row have failed, including those that found the service unreachable.
+/// With backoff they take about an hour.
 const FAILURES_MAX: u32 = 64;
 /// The interval of full scans of the outbox, which pick up leader changes and jobs that an operator has retried.
 const SCAN_INTERVAL: Duration = Duration::from_secs(1);
@@ -123,7 +127,7 @@ async fn run(
     let mut queues = Queues::new(outbox.progress());
     // The highest job number of each partition that is already queued.
     let mut last_queued: BTreeMap<PartitionId, u64> = BTreeMap::new();
-    let mut hold = RestoreHold::default();
+    let mut restore_hold = RestoreHold::default();
     let mut urls = webhook_jobs::AssignedUrls::default();
     let mut scan_at = Instant::now();
     loop {
@@ -148,7 +152,7 @@ async fn run(
             queue_health.refresh(&outbox.progress);
             scheduler.succeeded();
         }
-        scan(&client, &outbox, &mut queues, &mut last_queued, &mut hold).await;
+        scan(&client, &outbox, &mut queues, &mut last_queued, &mut restore_hold).await;
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
         queues.start_due(|queue, job_id, job_state| {
             let job = client.job(job_id.0, job_id.1)?;
@@ -181,7 +185,7 @@ async fn scan(
     outbox: &Outbox,
     queues: &mut Queues,
     last_queued: &mut BTreeMap<PartitionId, u64>,
-    hold: &mut RestoreHold,
+    restore_hold: &mut RestoreHold,
 ) {
     let now = Instant::now();
     let is_full_scan = last_queued.is_empty();
@@ -191,13 +195,14 @@ async fn scan(
         let Some(OpenJobs { grid, errands }) = client.jobs_after(partition, after) else {
             continue;
         };
+        // `grid` is the grid that owns the partition's jobs. Another ID means a restore that is not yet released; see `ownership`.
         match grid {
             Some(grid) if grid != client.grid_id() => continue,
             Some(_) => {}
-            None if errands.is_empty() || hold.is_active(client).await => continue,
+            None if errands.is_empty() || restore_hold.is_active(client).await => continue,
             None => {
                 let grid = client.grid_id();
-                // The claim wakes no scan, and a request could expire before the next one.
+                // Claim the jobs, and queue them in this same scan: a unit's request could expire before the next scan.
                 if !commit_update(client, partition, JobUpdate::RunBy { grid }).await {
                     continue;
                 }

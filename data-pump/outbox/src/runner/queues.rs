@@ -119,7 +119,8 @@ impl Queues {
         }
     }
 
-    /// Once a service is back, the priorities alone decide the order: an urgent job does not sit out its backoff while bulk jobs run.
+    /// Limits a queue to one attempt per [`PROBE_PAUSE`] while its service is down. When the service recovers, all backoffs end, so
+    /// that an urgent job does not wait while bulk jobs run.
     pub(super) fn set_down(&mut self, is_down: impl Fn(QueueSpec) -> bool, now: Instant) {
         for queue in &mut self.all {
             if is_down(queue.spec) {

@@ -11,8 +11,8 @@ use uuid::Uuid;
 use crate::job::Priority;
 
 /// The pause after the first failure. It doubles with each further one.
-const RETRY_MS: u64 = 500;
-const RETRY_MS_MAX: u64 = 60_000;
+const BACKOFF_MS_MIN: u64 = 500;
+const BACKOFF_MS_MAX: u64 = 60_000;
 
 /// A job's partition and number.
 pub(crate) type JobId = (PartitionId, u64);
@@ -26,7 +26,7 @@ pub(crate) struct JobState {
 impl JobState {
     /// Counts a failed attempt, and returns the backoff.
     pub(crate) fn failed(self) -> (Self, Duration) {
-        let wait_ms = (RETRY_MS << self.failures.min(16)).min(RETRY_MS_MAX);
+        let wait_ms = (BACKOFF_MS_MIN << self.failures.min(16)).min(BACKOFF_MS_MAX);
         let failures = self.failures.saturating_add(1);
         (Self { failures }, Duration::from_millis(wait_ms))
     }
@@ -68,6 +68,7 @@ struct ScheduledJob {
     job_state: JobState,
     /// When the next attempt is due; `None` during an attempt.
     at: Option<Instant>,
+    /// All attempts on this node, whether or not they failed.
     tries: u32,
     blocker: Option<Blocker>,
 }
@@ -86,6 +87,7 @@ impl ScheduledJob {
 
 #[derive(Clone, Debug)]
 struct Blocker {
+    /// When the job's current run of errors began. `message` is the latest of them.
     since: Instant,
     message: Arc<str>,
 }

@@ -58,6 +58,7 @@ impl<'a> RunningJob<'a> {
         job: &'a UnitWebhook,
     ) -> Option<Cow<'a, Webhook>> {
         self.client.inspect_if_leader(self.partition, |state| {
+            // A unit that was first deployed after the job's epoch only reuses the name of the job's unit.
             let release_of_job = kind
                 .units(state)?
                 .releases()
@@ -89,6 +90,7 @@ impl<'a> RunningJob<'a> {
                         .attempt(self.attempt, url.as_deref(), request)
                         .await
                 }
+                // This node no longer leads the partition.
                 (Some(_), None) => Step::Busy,
                 (None, _) => Step::Refused("this node sends no requests".to_owned()),
             }

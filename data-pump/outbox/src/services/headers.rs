@@ -1,4 +1,5 @@
-//! The operator's secret headers for one origin. No error quotes the file.
+//! Reads a service's `headers_file`: secret headers, such as an API key, that are added to units' requests to that service.
+//! Error messages never quote a value from the file.
 
 use std::path::Path;
 

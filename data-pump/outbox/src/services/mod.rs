@@ -1,5 +1,8 @@
 //! The requests of deployed units to outside services.
 //!
+//! A request takes two outbox jobs. The first is a probe, which only connects. Its result opens the second, which has `may_send`
+//! and sends the request. A section is one `[services.LABEL]` table of the settings.
+//!
 //! Invariants:
 //! - A job without [`ServiceRequest::may_send`] sends nothing, and only such a job ends as not sent.
 //! - Secret headers go only to the origin of their section, whatever URL a deployment assigns.
@@ -47,7 +50,7 @@ pub(crate) struct ServiceCaller {
     pub(crate) sections: Vec<ServiceSettings>,
     /// The times of successful connections within [`REACHABLE_FOR`], by [`reachability_key`].
     reached: Arc<Mutex<BTreeMap<String, Instant>>>,
-    /// When this caller was created. An older request may come from a backup, and the lost grid may have sent it.
+    /// When this caller was created. An older request may come from a backup, and may have been sent before the restore.
     started_ms: u64,
 }
 
@@ -126,7 +129,7 @@ impl ServiceCaller {
             "the service `{}` at {}: {reason}",
             request.service, receiver.authority
         );
-        // Ending now lets the handler see the cause.
+        // If the request would expire before its next attempt, end it now, so that the unit gets this error and not a bare timeout.
         match began.elapsed() + pause >= Duration::from_millis(left_ms) {
             true => give_up(&reason),
             false => Step::Unreachable(Some(pause), reason),

@@ -79,7 +79,7 @@ pub(super) fn classify(
             ));
         }
         401 | 403 | 407 => ": check the origin and the headers_file in [services]",
-        // Only a path that the handler has chosen can name something that does not exist.
+        // A 404 is a rejection only if the unit chose the path and the body is JSON or empty. Otherwise the URL is probably wrong.
         404 if route.path.is_empty() || json.is_err() => ": check its URL",
         405 => ": check its URL",
         408 | 409 | 421 | 425 | 429 | ..200 | 500.. => "",

@@ -5,7 +5,7 @@
 //!                                     sign with the receiver's secret (`secrets`) ──┘
 //! ```
 //!
-//! Users other than operators can register receivers. Redirects are therefore not followed, and only the start of a response is
+//! Users other than operators can register receivers. Redirects are therefore not followed, and a response's body is never
 //! reported.
 //!
 //! Invariants:
