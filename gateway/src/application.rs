@@ -1,4 +1,4 @@
-//! The seam between the gateway and the application that it serves.
+//! The interface through which a compiled-in application, such as ticketing, adds calls, routes, topics and pages to the gateway.
 
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
@@ -86,6 +86,7 @@ pub trait ApiApplication: Debug + Send + Sync {
         &[]
     }
 
+    /// What a request to this route counts against the rate limits.
     fn route_cost(&self, _path: &str) -> Cost {
         Cost::One
     }
@@ -114,7 +115,7 @@ pub trait ApiApplication: Debug + Send + Sync {
         Box::pin(async { Ok(false) })
     }
 
-    /// Ends those sessions, after the user's tokens were revoked.
+    /// Ends the user's sessions in the application, after the user's tokens were revoked.
     fn end_sessions<'a>(&self, _: &'a Shared, _: UserId) -> Pending<'a, ()> {
         Box::pin(async { Ok(()) })
     }
@@ -132,8 +133,9 @@ pub trait ApiApplication: Debug + Send + Sync {
         Box::pin(async { Err(Failure::not_found("there is no such entity")) })
     }
 
-    /// A change event as JSON, if it belongs to the history of the entity. The flag includes the events of declared domains.
-    fn history_json(&self, change: &dyn AnyChange, of: (Uuid, bool)) -> Option<JsonResult>;
+    /// A change event as JSON, if it belongs to the history of the entity. `filter` has the entity's ID, and whether to include
+    /// the events of declared domains, such as its orders and check-ins.
+    fn history_json(&self, change: &dyn AnyChange, filter: (Uuid, bool)) -> Option<JsonResult>;
 }
 
 pub type JsonResult = serde_json::Result<Box<RawValue>>;

@@ -1,8 +1,8 @@
 //! One memory budget for all large bodies of a gateway: JSON over HTTP and WebSockets, and uploads.
 //!
 //! A body reserves its length before it is received, and the estimated size of its parsed form before it is parsed. The two
-//! come from separate pools, so requests that wait to be parsed cannot block each other for ever. Callers without a proven
-//! right have small pools of their own, and never queue ahead of staff.
+//! come from separate pools, so requests that wait to be parsed cannot block each other for ever. Callers who are not
+//! staff have small pools of their own, and never queue ahead of staff.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,9 +15,9 @@ use crate::protocol::code::ErrorCode;
 /// The longest body that needs no reservation and is parsed on a request worker.
 pub(crate) const SMALL_BYTES_MAX: usize = 16 << 10;
 /// How long a request waits for memory before it is rejected with `overloaded`.
-const WAIT: Duration = Duration::from_secs(30);
+const RESERVE_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_AFTER_MS: u64 = 1_000;
-/// Bodies of staff that are parsed or running at a time. Each has a thread.
+/// The limit on large staff requests that are parsed or handled concurrently. Each has a thread.
 const STAFF_THREADS_MAX: u32 = 16;
 /// The same for other callers, who must leave the processor to short requests.
 const PUBLIC_THREADS_MAX: u32 = 2;
@@ -83,7 +83,7 @@ pub struct BodyBudget {
 
 impl BodyBudget {
     pub(crate) fn new(bytes: usize) -> Self {
-        let share = |in_128: usize| Pool::new(bytes / 128 * in_128);
+        let share = |parts_of_128: usize| Pool::new(bytes / 128 * parts_of_128);
         Self {
             staff_received: share(24),
             staff_parsed: share(101),
@@ -95,7 +95,7 @@ impl BodyBudget {
     /// Reserves memory for the bytes of a body. Only staff wait for it.
     pub async fn reserve_receive(&self, lane: Lane, bytes: usize) -> Result<Reservation, Failure> {
         let (pool, wait) = match lane {
-            Lane::Staff => (&self.staff_received, WAIT),
+            Lane::Staff => (&self.staff_received, RESERVE_TIMEOUT),
             Lane::Public => (&self.public_received, Duration::ZERO),
         };
         pool.reserve(kib(bytes), wait).await
@@ -111,13 +111,13 @@ impl BodyBudget {
             Lane::Staff => (&self.staff_parsed, STAFF_THREADS_MAX),
             Lane::Public => (&self.public_parsed, PUBLIC_THREADS_MAX),
         };
-        pool.reserve(kib(bytes).max(pool.kib / threads), WAIT).await
+        pool.reserve(kib(bytes).max(pool.kib / threads), RESERVE_TIMEOUT).await
     }
 
     /// Reserves memory for decoding an upload. Only the decoder knows the real size, so an estimate above the pool reserves the whole pool.
     pub async fn reserve_decode(&self, bytes: usize) -> Result<Reservation, Failure> {
         let pool = &self.staff_parsed;
-        pool.reserve(kib(bytes).min(pool.kib), WAIT).await
+        pool.reserve(kib(bytes).min(pool.kib), RESERVE_TIMEOUT).await
     }
 }
 

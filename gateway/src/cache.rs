@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 /// reaches half of the capacity, it replaces the old one. Entries have no order or expiry.
 #[derive(Debug)]
 pub struct Cache<K, V> {
-    half: usize,
-    half_bytes: usize,
+    generation_entries_max: usize,
+    generation_bytes_max: usize,
     bytes_of: fn(&V) -> usize,
     generations: Mutex<Generations<K, V>>,
 }
@@ -31,9 +31,9 @@ impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
     /// For values whose size users choose. A value of more than half of `bytes_max` is a generation by itself.
     pub fn within_bytes(capacity: usize, bytes_max: usize, bytes_of: fn(&V) -> usize) -> Self {
         Self {
-            half_bytes: bytes_max / 2,
+            generation_bytes_max: bytes_max / 2,
             bytes_of,
-            half: capacity.div_ceil(2).max(1),
+            generation_entries_max: capacity.div_ceil(2).max(1),
             generations: Mutex::new(Generations {
                 young: FixedHashMap::default(),
                 young_bytes: 0,
@@ -61,7 +61,7 @@ impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
             generations.young_bytes -= (self.bytes_of)(&replaced);
         }
         let bytes = (self.bytes_of)(&value);
-        if generations.young.len() >= self.half || generations.young_bytes + bytes > self.half_bytes
+        if generations.young.len() >= self.generation_entries_max || generations.young_bytes + bytes > self.generation_bytes_max
         {
             generations.old = std::mem::take(&mut generations.young);
             generations.young_bytes = 0;

@@ -15,9 +15,11 @@ pub enum Detail {
     RetryAfter {
         retry_after_ms: u64,
     },
+    /// Whether the command was applied: `unknown`, or `done` if only its reply was lost.
     Outcome {
         outcome: &'static str,
     },
+    /// A limit that the request would exceed, and the number that the caller already has.
     Limit {
         limit: u32,
         has: u32,

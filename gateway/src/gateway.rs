@@ -112,12 +112,12 @@ impl Gateway {
     /// See [`GatewayError`].
     pub fn start(options: GatewayOptions) -> Result<Self, GatewayError> {
         let (settings, mode) = (options.settings, options.mode);
-        let bound = open(options.listener, None, &mode)?;
+        let bound = open_listener(options.listener, None, &mode)?;
         let tls_listener = match options.tls {
             None => None,
             Some(tls) => {
                 let encryption = TlsTerminator::new(tls.certificate_file, tls.key_file)?;
-                Some(open(tls.listener, Some(encryption), &mode)?)
+                Some(open_listener(tls.listener, Some(encryption), &mode)?)
             }
         };
         let address = bound.address;
@@ -135,12 +135,12 @@ impl Gateway {
             ),
             Topology::Standalone { client } => (client, None),
         };
-        let random = |error: getrandom::Error| GatewayError::Io {
+        let random_error = |error: getrandom::Error| GatewayError::Io {
             what: "random bytes",
             source: std::io::Error::other(error.to_string()),
         };
-        let seed = getrandom::u64().map_err(random)?;
-        let keys = CommandKeys::new(&options.ticket_key).map_err(random)?;
+        let seed = getrandom::u64().map_err(random_error)?;
+        let keys = CommandKeys::new(&options.ticket_key).map_err(random_error)?;
         let grid = Arc::new(Grid::new(client, keys, settings.request_timeout_ms));
         let app = (options.application)(&Setup {
             settings: &settings,
@@ -228,7 +228,7 @@ impl Gateway {
         self.tls_address
     }
 
-    /// Whether requests can be routed to every partition, except those that are lost for all gateways.
+    /// Whether requests can be routed to every partition, except those that no gateway can reach.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         let mut partitions = self.shared.grid.layout.iter();
@@ -313,42 +313,41 @@ impl Gateway {
     }
 }
 
-/// Spawns the gateway's background tasks.
 fn spawn_background_tasks(shared: &Arc<Shared>) {
     shared.hub.follow_all();
     outbox::provide(shared, outbox::OPEN, outbox::open_jobs);
     outbox::provide(shared, outbox::FAILING, outbox::failing_jobs);
     outbox::provide(shared, outbox_retry::FAILED, outbox_retry::failed_jobs);
     let (tasks, jobs) = (&shared.tasks, shared.grid.client.jobs());
-    let task = Arc::clone(shared);
+    let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&jwks::JOB, |job| async move {
-        task.identity.keep_refreshing_keys(&job).await;
+        task_shared.identity.keep_refreshing_keys(&job).await;
         // There is no identity provider.
         job.finish();
     }));
-    let task = Arc::clone(shared);
+    let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&REVOCATIONS, |_| async move {
-        task.connections.close_revoked(&task.identity).await;
+        task_shared.connections.close_revoked(&task_shared.identity).await;
     }));
-    let task = Arc::clone(shared);
+    let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&ISOLATION, |_| async move {
-        let is_isolated = || task.hub.has_stale_feed() && task.is_cut_off();
-        task.connections.close_when_isolated(is_isolated).await;
+        let is_isolated = || task_shared.hub.has_stale_feed() && task_shared.is_cut_off();
+        task_shared.connections.close_when_isolated(is_isolated).await;
     }));
-    let task = Arc::clone(shared);
+    let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&LOAD, |_| async move {
-        task.connections
-            .keep_reporting_load(&task.grid.client, &task.metrics.served)
+        task_shared.connections
+            .keep_reporting_load(&task_shared.grid.client, &task_shared.metrics.served)
             .await;
     }));
-    let task = Arc::clone(shared);
+    let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&READINESS, |_| async move {
-        prober::keep_probing(&task).await;
+        prober::keep_probing(&task_shared).await;
     }));
     shared.app.start(shared);
 }
 
-fn open(
+fn open_listener(
     listener: std::net::TcpListener,
     encryption: Option<TlsTerminator>,
     mode: &Mode,

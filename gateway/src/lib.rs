@@ -12,7 +12,7 @@
 //! | `edge`, `quotas`, `body_budget` | limits on rates, lasting effects and memory |
 //! | [`calls`] | the call table, from which routes, messages and API documents are derived |
 //! | [`units`], [`spaces`] | the calls and routes of deployed units and of spaces |
-//! | [`application`] | the seam: the calls, routes, topics and pages that an application adds |
+//! | [`application`] | the calls, routes, topics and pages that an application adds |
 //! | `topics` | subscriptions, and the fan-out of change events |
 //! | `admin`, `pages` | operators' routes, the console and other static files |
 //!

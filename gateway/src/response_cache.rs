@@ -22,7 +22,7 @@ const LOCKS: usize = 256;
 
 #[derive(Debug)]
 struct Response {
-    /// The hash is no proof against a crafted collision.
+    /// Compared on each hit, because a client could craft another request with the same hash.
     request: String,
     json: Vec<u8>,
     queried_at: Instant,

@@ -35,6 +35,7 @@ pub(crate) type SharedState = State<Arc<Shared>>;
 #[derive(Debug)]
 pub struct Shared {
     pub(crate) app: Box<dyn ApiApplication>,
+    /// Interprets the type-erased change events and outbox jobs of the state machine that the partitions run.
     pub(crate) kind: &'static dyn UnitKind,
     pub(crate) calls: &'static CallTable,
     pub(crate) web_files: WebFiles,
@@ -77,7 +78,7 @@ impl Shared {
         state.expect("the gateway runs this application")
     }
 
-    /// Whether another gateway may serve the requests that fail here. False for a partition that all gateways have lost.
+    /// Whether another gateway may serve the requests that fail here. False for a partition that no gateway can reach.
     pub(crate) fn is_cut_off(&self) -> bool {
         self.grid.client.is_cut_off() || !self.readiness.is_serving()
     }

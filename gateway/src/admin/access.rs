@@ -1,4 +1,6 @@
-//! The node that admin routes query, and the operators who may use them.
+//! Authenticates and authorises operators, and holds the state that admin routes share.
+//!
+//! An operator presents either the admin token, which has all rights, or the token of a named operator, which may be read-only.
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -143,7 +145,7 @@ impl AdminAccess {
         };
         let text = token.ok_or_else(|| anonymous(DenialReason::NoToken))?;
         let token = AdminToken::parse(text).map_err(|_| anonymous(DenialReason::WrongToken))?;
-        // The list comes first: a node that was started with an operator's token as its admin token must not promote it.
+        // Named operators match first: a node that was started with an operator's token as its admin token must not promote it.
         match self.operators.borrow().find(&token.sha256()) {
             Some(record) if record.revoked_at.is_some() => Err(Denial {
                 reason: DenialReason::RevokedToken,
@@ -175,7 +177,7 @@ impl AdminAccess {
     }
 
     /// Counts a rejected request, and logs it at most once per [`LOG_INTERVAL`].
-    pub fn refused(&self, reason: &'static str, request: &Request) {
+    pub fn record_rejection(&self, reason: &'static str, request: &Request) {
         metrics::counter!("gateway_admin_refused_total", "reason" => reason).increment(1);
         let now = Instant::now();
         let mut last = self.last_logged.lock();

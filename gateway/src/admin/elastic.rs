@@ -1,4 +1,7 @@
 //! Admin routes for the autoscaler and the placement policy, which also holds the decisions about halted partitions.
+//!
+//! The driver is the process that starts and stops nodes for the autoscaler. A reservation dedicates a partition to one busy
+//! entity. A partition halts at a log entry that it cannot apply, until an operator retries or skips that entry.
 
 use axum::extract::Path;
 use grid::elastic::{LeaderPreferences, ScalingSettings};
@@ -136,7 +139,7 @@ pub(super) async fn release(
     }
 }
 
-/// The whole decision is in the path, which the audit log records.
+/// Retries or skips the entry that halted a partition. All arguments are in the path, so that the audit log records them.
 pub(super) async fn resolve_halt(
     shared: SharedState,
     Path((partition, index, action)): Path<(String, String, String)>,

@@ -1,5 +1,5 @@
 //! The console's backend, which the program that runs the gateway supplies. Its data comes from parts that the gateway does not
-//! know, such as the pump and the doctor.
+//! know, such as the SQL data pump and the checks of `grid doctor`.
 
 use std::sync::Arc;
 

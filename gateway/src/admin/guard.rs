@@ -6,7 +6,7 @@ use axum::extract::Request;
 use axum::response::Response;
 
 use super::access::DenialReason;
-use super::routes::{GUARDED, PREFIX};
+use super::routes::{GUARDED_PREFIX, PREFIX};
 use super::table::{Access, access_of};
 use crate::auth::audit::AUDIT_LOG;
 use crate::auth::{Bearer, PeerAddress};
@@ -28,7 +28,7 @@ pub(super) fn mark_dry_run(mut response: Response, is_dry_run: bool) -> Response
     response
 }
 
-/// Written when it is dropped, because a change may take effect although its client has disconnected.
+/// An admin request's audit record. It is logged on drop, because a change may take effect although its client has disconnected.
 pub(crate) struct AuditRecord {
     action: String,
     operator: String,
@@ -81,7 +81,7 @@ pub(crate) fn guard(
     shared: &Shared,
     request: &mut Request,
 ) -> Result<Option<AuditRecord>, Failure> {
-    if !request.uri().path().starts_with(GUARDED) {
+    if !request.uri().path().starts_with(GUARDED_PREFIX) {
         return Ok(None);
     }
     let admin = shared.admin()?;
@@ -97,7 +97,7 @@ pub(crate) fn guard(
             let (reason, name) = (denial.reason.as_str(), denial.operator.as_deref());
             // Tools probe for routes that only some grids have, which is no cause for a warning.
             if denial.reason != DenialReason::UnknownRoute {
-                admin.refused(reason, request);
+                admin.record_rejection(reason, request);
             }
             let audit = &shared.identity.audit;
             audit.record_admin_rejection(address, reason, name, &method_and_path(request));

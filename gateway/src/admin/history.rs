@@ -36,12 +36,12 @@ const HISTORY_STALL_TIMEOUT_MS: u64 = 30_000;
 pub(super) async fn history(shared: SharedState, Path(id): Path<String>, uri: Uri) -> HttpResult {
     let id = http::id(&id)?;
     let after = after_index(uri.query().unwrap_or_default())?;
-    let has = |wanted| {
+    let has_parameter = |wanted| {
         uri.query()
             .is_some_and(|query| query.split('&').any(|pair| pair == wanted))
     };
-    let is_unit_entity = has("of=unit");
-    let includes_domains = is_unit_entity || has("facts=all");
+    let is_unit_entity = has_parameter("of=unit");
+    let includes_domains = is_unit_entity || has_parameter("facts=all");
     let Ok(permit) = Arc::clone(&shared.admin()?.history_permits).try_acquire_owned() else {
         let text = "this node is busy reading other histories: try again shortly";
         let retry_after_ms = shared.edge.rng.retry_after_ms();
@@ -121,7 +121,7 @@ impl ChunkWriter {
 /// Returns `None` if the client has disconnected or stalled.
 async fn write_lines(
     shared: &Shared,
-    filter: (Uuid, bool),
+    (entity, includes_domains): (Uuid, bool),
     after_index: u64,
     upto: Cursor,
     mut chunks: ChunkWriter,
@@ -138,8 +138,8 @@ async fn write_lines(
     chunks.line(&begin).await?;
     let from = Cursor::after_entry(partition, after_index);
     let mut feed = node.follow_in_background(partition, from);
-    let mut covered = after_index;
-    while covered < upto.index {
+    let mut covered_index = after_index;
+    while covered_index < upto.index {
         let slice = match feed.next_erased(shared.kind.space()).await {
             Ok(slice) => slice,
             Err(error) => {
@@ -156,7 +156,7 @@ async fn write_lines(
                 continue;
             }
             for (seq, change) in (0u32..).zip(shared.kind.changes(&**batch)) {
-                if let Some(json) = shared.app.history_json(change, filter) {
+                if let Some(json) = shared.app.history_json(change, (entity, includes_domains)) {
                     let log = |error: &_| tracing::error!(%error, "a change cannot be serialised");
                     let line = HistoryLine::Change(Box::new(HistoryChange {
                         index: batch.index(),
@@ -168,9 +168,9 @@ async fn write_lines(
                 }
             }
         }
-        covered = slice.upto_index.min(upto.index);
+        covered_index = slice.upto_index.min(upto.index);
         chunks
-            .line(&HistoryLine::Covered { index: covered })
+            .line(&HistoryLine::Covered { index: covered_index })
             .await?;
         chunks.flush().await?;
     }

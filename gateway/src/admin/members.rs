@@ -1,4 +1,7 @@
 //! Admin routes for membership: list the nodes and planned moves, change a node, set the replica count.
+//!
+//! The cluster map assigns the replicas of each Raft group (one per partition, and one for the map itself) to nodes. The
+//! reconciler is the background job that moves replicas until the groups match the map.
 
 use axum::extract::Path;
 use grid::{
@@ -20,6 +23,7 @@ struct Members {
     grid_id: String,
     /// Grows with every change of the map.
     epoch: u64,
+    /// Reserved for moving slots between partitions, which is not implemented yet.
     slots_epoch: u64,
     partitions: u32,
     replicas: u32,
@@ -31,7 +35,6 @@ struct Members {
     moving: Option<Group>,
     /// The reconciler's current step, in words.
     activity: Option<String>,
-    /// The planned moves.
     moves: Vec<MoveView>,
 }
 
@@ -60,7 +63,9 @@ struct NodeView {
 struct GroupView {
     partition: Group,
     replicas: Vec<NodeId>,
+    /// Nodes dropped from `replicas` that may still be voters.
     leaving: Vec<NodeId>,
+    /// Whether the group's Raft membership is confirmed to match `replicas`.
     settled: bool,
     epoch: u64,
 }

@@ -13,7 +13,7 @@ use crate::connection::http::{self, HttpResult, ok};
 use crate::shared::SharedState;
 
 #[derive(Serialize)]
-struct Disagreement {
+struct SuspendedDelivery {
     /// The sender, whose delivery is suspended.
     partition: PartitionId,
     /// The receiver, whose received messages do not match those sent.
@@ -28,13 +28,13 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
     let all: Vec<_> = partitions
         .flat_map(|partition| {
             let disagreeing = node.disagreeing(partition).into_iter();
-            disagreeing.map(move |with| Disagreement { partition, with })
+            disagreeing.map(move |with| SuspendedDelivery { partition, with })
         })
         .collect();
     ok(&all)
 }
 
-/// Resumes delivery between two such partitions.
+/// Resumes delivery from `partition` to `with`, a pair that [`list`] reports.
 pub(super) async fn resume_delivery(
     shared: SharedState,
     Path((partition, with)): Path<(String, String)>,
@@ -47,7 +47,7 @@ pub(super) async fn resume_delivery(
 }
 
 #[derive(Serialize)]
-struct Unread {
+struct UndecodableMessages {
     partition: PartitionId,
     /// Grouped by sending partition.
     unread: Vec<UnreadMessages>,
@@ -62,7 +62,7 @@ pub(super) async fn undecodable(shared: SharedState) -> HttpResult {
     let found = grid.layout.iter().map(async |partition| {
         let response = grid.query(partition, DomainQuery::Unread, Read::Stale, deadline);
         match response.await.ok()?.0 {
-            Answer::Unread(unread) if !unread.is_empty() => Some(Unread { partition, unread }),
+            Answer::Unread(unread) if !unread.is_empty() => Some(UndecodableMessages { partition, unread }),
             _ => None,
         }
     });

@@ -19,13 +19,12 @@ use crate::shared::SharedState;
 
 /// How long a request waits for the outcome of an operation. The operation itself ends sooner if it makes no progress.
 const OPERATION_TIMEOUT_MS: u64 = 6 * 3_600_000;
-/// The chunk size of a snapshot download.
 const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 
 const SNAPSHOT_INDEX: HeaderName = HeaderName::from_static("x-snapshot-index");
 
 #[derive(Serialize)]
-struct OwnNode {
+struct LocalNodeStatus {
     node_id: NodeId,
     status: NodeStatus,
 }
@@ -66,7 +65,7 @@ pub(super) fn node_id(text: &str) -> Result<NodeId, Failure> {
 }
 
 /// Parses the target replica: the partition from the path, and the node from the body.
-async fn replica(partition: &str, body: http::Body) -> Result<(PartitionId, NodeId), Failure> {
+async fn parse_replica(partition: &str, body: http::Body) -> Result<(PartitionId, NodeId), Failure> {
     let partition = http::partition(partition)?;
     let Target { node } = body.json().await?;
     Ok((partition, node))
@@ -79,7 +78,7 @@ fn deadline() -> Instant {
 /// This node's own status. It contacts no peers, so it also works when the node is isolated.
 pub(super) async fn node(shared: SharedState) -> HttpResult {
     let node = shared.node()?;
-    ok(&OwnNode {
+    ok(&LocalNodeStatus {
         node_id: node.node_id(),
         status: node.status(),
     })
@@ -91,7 +90,7 @@ pub(super) async fn rebuild(
     Path(id): Path<String>,
     body: http::Body,
 ) -> HttpResult {
-    let (partition, node) = replica(&id, body).await?;
+    let (partition, node) = parse_replica(&id, body).await?;
     ok(&shared.node()?.rebuild(node, partition, deadline()).await?)
 }
 
@@ -119,7 +118,7 @@ pub(super) async fn take_snapshot(
     Path(id): Path<String>,
     body: http::Body,
 ) -> HttpResult {
-    let (partition, node) = replica(&id, body).await?;
+    let (partition, node) = parse_replica(&id, body).await?;
     let index = shared
         .node()?
         .take_snapshot(node, partition, deadline())

@@ -1,4 +1,7 @@
 //! Admin routes for open outbox jobs, and the errors that hold them up.
+//!
+//! An outbox job is an external side effect, such as an email or a webhook, that its partition's leader runs and retries. An
+//! open job is unfinished. It is failing if its last attempt failed, and failed (`given_up`) once it is no longer retried.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,13 +25,14 @@ use crate::convert;
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
 
-/// Of each partition, this many failed jobs and this many others are listed: the oldest.
+/// The limit on listed jobs per partition, oldest first. It applies separately to failed jobs and to the others.
 const LISTED_MAX: usize = 1_000;
 /// The limit on failing jobs per node. Jobs that wait for an operator come first.
 const FAILING_MAX: usize = 100;
+/// The names under which other nodes fetch this node's lists; see [`provide`].
 pub(crate) const OPEN: &str = "open_jobs";
 pub(crate) const FAILING: &str = "failing_jobs";
-/// The jobs of a slower node are left out.
+/// The jobs of a node that does not respond within this time are left out.
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Serialize)]

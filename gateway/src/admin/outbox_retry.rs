@@ -1,4 +1,6 @@
 //! The admin route that retries the failed outbox jobs of all nodes.
+//!
+//! A job has failed when it is no longer retried automatically; its `given_up` then has the reason.
 
 use std::collections::BTreeMap;
 
@@ -23,6 +25,7 @@ pub(crate) const FAILED: &str = "failed_jobs";
 const BATCH_MAX: usize = 2_048;
 const RETRIES_AT_A_TIME: usize = 128;
 
+/// The partition and number of each failed job, by kind.
 type FailedJobs = BTreeMap<JobKind, Vec<(PartitionId, u64)>>;
 
 /// The failed jobs of the partitions that this node leads.
@@ -51,12 +54,12 @@ pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOption
         return Err(Failure::needs_upgrade("retrying jobs in bulk").into());
     }
     let (mut jobs, mut has_more) = (Vec::new(), false);
-    for other in node.reachable_nodes() {
-        let failed = node.fetch(other, FAILED, shared.grid.deadline()).await;
+    for node_id in node.reachable_nodes() {
+        let failed = node.fetch(node_id, FAILED, shared.grid.deadline()).await;
         let failed = failed.and_then(|bytes| serde_json::from_slice::<FailedJobs>(&bytes).ok());
         let failed = failed.ok_or_else(|| {
             let text = format!(
-                "node {other} did not list its failed jobs: try again, or upgrade that node"
+                "node {node_id} did not list its failed jobs: try again, or upgrade that node"
             );
             Failure::new(ErrorCode::Unavailable, text)
         })?;

@@ -1,4 +1,6 @@
-//! A partition's records, for comparison with SQL.
+//! Lists a partition's state records page by page, so that tools can compare them with their copies in SQL.
+//!
+//! Records are ordered by slot: one of the fixed hash buckets of entity keys that a partition owns.
 
 use std::sync::Arc;
 
@@ -25,6 +27,7 @@ use crate::shared::{Shared, SharedState};
 struct RecordView {
     kind: &'static str,
     entity: Uuid,
+    /// Distinguishes the records of one kind within an entity, such as a row's key.
     part: String,
     data: Box<RawValue>,
 }
@@ -75,6 +78,7 @@ pub async fn unit_row_page(shared: &Shared, RowCursor(entity, key): RowCursor) -
     record_page(shared, rows.collect(), next, read_position)
 }
 
+/// Builds the response. `next` is the slot in which the next page starts, and the number of its records to skip.
 pub fn record_page(
     shared: &Shared,
     rows: Vec<(RecordKey, serde_json::Result<Box<RawValue>>)>,

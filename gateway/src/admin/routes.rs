@@ -11,7 +11,7 @@ use crate::shared::Shared;
 
 pub(crate) const PREFIX: &str = "/admin/v1";
 /// Paths with this prefix require an operator's token.
-pub(super) const GUARDED: &str = "/admin/";
+pub(super) const GUARDED_PREFIX: &str = "/admin/";
 
 /// The admin routes, relative to [`PREFIX`].
 pub(crate) fn routes() -> AdminRoutes<Arc<Shared>> {

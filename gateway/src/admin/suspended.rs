@@ -17,7 +17,7 @@ use crate::connection::http::{self, AuthenticatedCaller, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
 
-/// A slower partition is reported as unreachable.
+/// A partition that does not respond within this time is reported as unreachable.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Default, Serialize)]

@@ -28,11 +28,11 @@ pub const AUDIT_LOG: &str = "audit";
 const REJECTIONS_PER_S_MAX: u32 = 200;
 /// A longer `Origin` is truncated in the log.
 const ORIGIN_CHARS_MAX: usize = 200;
-/// Room for the line of a purchase.
+/// The initial capacity of a line's buffer, enough for a purchase record.
 const LINE_BYTES: usize = 320;
 
 #[derive(Debug)]
-struct Window {
+struct RejectionWindow {
     began: Instant,
     recorded: u32,
     left_out: u64,
@@ -40,13 +40,13 @@ struct Window {
 
 #[derive(Debug)]
 pub struct Audit {
-    rejections: Mutex<Window>,
+    rejections: Mutex<RejectionWindow>,
 }
 
 impl Default for Audit {
     fn default() -> Self {
         Self {
-            rejections: Mutex::new(Window {
+            rejections: Mutex::new(RejectionWindow {
                 began: Instant::now(),
                 recorded: 0,
                 left_out: 0,

@@ -43,10 +43,12 @@ const ANONYMOUS: u32 = Roles::new(&[Role::sdk(SdkRole::Anyone)]).0;
 /// An authenticated caller, with any roles.
 const AUTHENTICATED: u32 = Roles::new(&[Role::sdk(SdkRole::User)]).0;
 const HOST: u32 = Roles::new(&[Role::HOST]).0;
+/// A guest who came by an emailed link.
 const HOLDER: u32 = Roles::new(&[Role::HOLDER]).0;
 const STAFF: u32 = Roles::new(&[Role::MANAGER, Role::ADMIN]).0;
 
 impl Permission {
+    /// The permitted roles, as a bit mask.
     const fn roles(self) -> u32 {
         match self {
             Self::Public | Self::PublicByDefault => ANONYMOUS | AUTHENTICATED,
@@ -102,14 +104,14 @@ impl Action {
 
 /// Whether the caller may perform the action. `None` is an anonymous caller.
 pub fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: bool) -> bool {
-    let who = match caller.filter(|caller| !caller.is_anonymous) {
+    let caller_roles = match caller.filter(|caller| !caller.is_anonymous) {
         None if action.who == Permission::PublicByDefault && !guests_may_watch => return false,
         None => ANONYMOUS,
         // A caller who came by an emailed link gets no other rights.
         Some(caller) if caller.roles.has(Role::HOLDER) => ANONYMOUS | HOLDER,
         Some(caller) => AUTHENTICATED | caller.roles.0,
     };
-    action.who.roles() & who != 0
+    action.who.roles() & caller_roles != 0
 }
 
 /// The routes under `/v1/` that are not calls.

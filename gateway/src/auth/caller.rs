@@ -86,6 +86,7 @@ impl Caller {
         }
     }
 
+    /// An authenticated caller, without a session, a second factor or unit roles.
     pub fn known(
         user: UserId,
         roles: Roles,

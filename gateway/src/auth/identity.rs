@@ -1,4 +1,8 @@
 //! Authenticates callers: by headers in mode `trusted`, by a token, or by a WebSocket ticket.
+//!
+//! Mode `trusted` is for local development: callers state their own user ID and roles. A ticket is a one-time secret that
+//! stands in for a token in a WebSocket's URL. The provider is the external OpenID Connect provider; an account's tokens are
+//! issued by the application itself.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -130,7 +134,6 @@ impl Identity {
         }
     }
 
-    /// The login options of this gateway.
     pub fn login(&self) -> &Login {
         &self.login
     }
@@ -366,7 +369,7 @@ impl Identity {
 
     /// Whether the caller's token has been revoked.
     pub(crate) fn is_revoked(&self, caller: &Caller) -> bool {
-        self.has_token(caller) && self.revocations.refuses(caller)
+        self.has_token(caller) && self.revocations.is_revoked(caller)
     }
 
     fn has_token(&self, caller: &Caller) -> bool {
@@ -455,11 +458,11 @@ impl Identity {
         &self,
         grid: &Grid,
         user: UserId,
-        newest_s: u64,
+        newest_issued_at_s: u64,
     ) -> Result<u64, Failure> {
         // Only an account's tokens are issued ahead of the clock.
         let ahead_s = self.sessions.as_ref().map(|_| self.issuing_at_s(user));
-        let times = (now_s(), newest_s.max(ahead_s.unwrap_or(0)));
+        let times = (now_s(), newest_issued_at_s.max(ahead_s.unwrap_or(0)));
         Ok(self.revocations.revoke(grid, user, times).await?)
     }
 

@@ -23,7 +23,7 @@ const ISSUING_S_MAX: u64 = 60;
 #[derive(Debug)]
 pub(super) struct RevocationList {
     known: watch::Receiver<Arc<Revocations>>,
-    /// Waited on by one task.
+    /// A second receiver, for the one task that waits in [`Self::changed`].
     updates: tokio::sync::Mutex<watch::Receiver<Arc<Revocations>>>,
     /// How long a revocation is kept: the longest token lifetime, plus leeway.
     retention_s: u64,
@@ -39,7 +39,7 @@ impl RevocationList {
         }
     }
 
-    pub(super) fn refuses(&self, caller: &Caller) -> bool {
+    pub(super) fn is_revoked(&self, caller: &Caller) -> bool {
         let mut subjects = [caller.user.0].into_iter().chain(caller.session);
         !caller.is_anonymous
             && subjects.any(|subject| self.is_revoked_at(subject, caller.issued_at_s))
@@ -58,15 +58,15 @@ impl RevocationList {
         }
     }
 
-    /// Revokes the user's tokens issued up to now, or up to `newest_s` if the issuer's clock is ahead.
+    /// Revokes the user's tokens issued up to now, or up to `newest_issued_at_s` if the issuer's clock is ahead.
     /// Returns the first second whose tokens are valid.
     pub(super) async fn revoke(
         &self,
         grid: &Grid,
         user: UserId,
-        (now_s, newest_s): (u64, u64),
+        (now_s, newest_issued_at_s): (u64, u64),
     ) -> Result<u64, GridError> {
-        let not_before_s = now_s.max(newest_s) + 1;
+        let not_before_s = now_s.max(newest_issued_at_s) + 1;
         let revocation = Revocation {
             subject: user.0.as_u128(),
             not_before_s,

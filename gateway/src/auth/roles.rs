@@ -1,6 +1,6 @@
 //! The roles that tokens grant: the gateway's own, those that the SDK names, and the application's.
 //!
-//! The SDK's roles and the settings that name them are released, so they also work on a grid without applications. That list is
+//! The SDK's roles and the settings that name them are public API, so they also work on a grid without applications. That list is
 //! closed: an application adds its roles through [`crate::application::ApiApplication::roles`].
 
 use processing_unit::units::Role as SdkRole;
@@ -10,6 +10,7 @@ use processing_unit::units::Role as SdkRole;
 pub struct Role {
     /// The role's name in a token.
     pub name: &'static str,
+    /// The role's bit in [`Roles`]: 0–15 are built in, 16–23 are the application's, and 24–31 its staff roles.
     bit: u32,
 }
 

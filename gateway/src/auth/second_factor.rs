@@ -38,6 +38,7 @@ impl Policy {
         self.0.has(role)
     }
 
+    /// Moves the protected roles from `roles` to `withheld`, unless the caller has a second factor.
     pub(super) fn restrict(self, caller: Caller) -> Caller {
         if caller.has_second_factor {
             return caller;

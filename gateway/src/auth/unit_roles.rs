@@ -13,8 +13,7 @@ use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
 const TABLE_BYTES_MAX: usize = 16 << 20;
-/// The memory of a set apart from its names.
-const SET_BYTES: usize = 128;
+const SET_OVERHEAD_BYTES: usize = 128;
 /// A set outlives its last token by this long, for the clock's leeway and for requests in flight.
 const GRACE_S: u64 = 3_600;
 
@@ -39,7 +38,7 @@ impl UnitRoles {
 
 #[derive(Debug, Default)]
 struct Table {
-    /// By the sorted roles, joined by commas. Each with the expiry of its latest token.
+    /// Maps a set's sorted, comma-joined roles to its number and to the Unix time at which its last token expires.
     numbers: BTreeMap<Arc<str>, (UnitRoles, u64)>,
     names: BTreeMap<UnitRoles, Arc<str>>,
     /// Numbers are never reused, so an old caller cannot gain another's roles.
@@ -55,7 +54,7 @@ impl Table {
             let is_needed = expires_at_s.saturating_add(GRACE_S) > now_s;
             if !is_needed {
                 self.names.remove(&*number);
-                self.bytes -= SET_BYTES + names.len();
+                self.bytes -= SET_OVERHEAD_BYTES + names.len();
             }
             is_needed
         });
@@ -82,7 +81,7 @@ impl UnitRoleSets {
             *latest_s = expires_at_s.max(*latest_s);
             return *number;
         }
-        let bytes = SET_BYTES + names.len();
+        let bytes = SET_OVERHEAD_BYTES + names.len();
         if table.bytes + bytes > TABLE_BYTES_MAX && table.swept_at_s != now_s {
             table.drop_expired(now_s);
         }

@@ -32,13 +32,14 @@ enum Stage {
     /// A request is being read or handled, or the first one has not arrived.
     Busy,
     /// The response is complete, but not fully written.
-    Answered,
+    Flushing,
     /// Waiting for the next request. The number is its key among the evictable connections.
     Idle(u64),
 }
 
 #[derive(Debug)]
 pub(crate) struct Exchanges {
+    /// The connection's place in its address's connection limit; `None` for a proxy or an exempt address.
     slot: Option<Arc<ConnectionSlot>>,
     stage: Mutex<Stage>,
     eviction: Arc<Notify>,
@@ -81,7 +82,7 @@ impl Exchanges {
     /// Marks the connection idle once its response is flushed.
     fn on_flushed(&self) {
         let mut stage = self.stage.lock();
-        if *stage == Stage::Answered
+        if *stage == Stage::Flushing
             && let Some(slot) = &self.slot
         {
             *stage = Stage::Idle(slot.mark_idle(&self.eviction));
@@ -91,6 +92,7 @@ impl Exchanges {
 
 impl Drop for Exchanges {
     fn drop(&mut self) {
+        // Removes the connection from the evictable ones.
         self.begin();
     }
 }
@@ -125,7 +127,7 @@ impl HttpBody for TrackedBody {
 impl Drop for TrackedBody {
     fn drop(&mut self) {
         if let Some(exchanges) = &self.exchanges {
-            *exchanges.stage.lock() = Stage::Answered;
+            *exchanges.stage.lock() = Stage::Flushing;
         }
     }
 }

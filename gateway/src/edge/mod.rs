@@ -20,6 +20,8 @@
 //!
 //! This module does not limit the gateway's total load (see `admission` and `connections_max`) or the traffic of one
 //! connection (see `connection::session`).
+//!
+//! A slot is one unit of the limit on an address's or a user's open connections.
 
 pub(crate) mod exchange;
 pub(crate) mod handshakes;
@@ -51,15 +53,14 @@ const ADDRESS_REPLAY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Logouts per address. The grid keeps each revocation for the lifetime of a token, and has room for a limited number.
 const LOGOUTS: RateLimit = RateLimit::burst(1_000, Duration::from_secs(60));
-/// After its burst, an address gets one login and one code per interval.
+/// After its burst, an address gets one login attempt and one one-time code per interval.
 const LOGIN_INTERVAL: Duration = Duration::from_secs(1);
 const ADDRESS_REPLAYS: RateLimit = RateLimit::burst(ADDRESS_REPLAYS_MAX, ADDRESS_REPLAY_INTERVAL);
 
-/// The limit that was exceeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ExceededLimit {
     AddressConnections,
-    AddressConnects,
+    AddressConnectRate,
     AddressRequests,
     AddressLogouts,
     /// Requests for one-time codes.
@@ -80,7 +81,7 @@ impl ExceededLimit {
             "too many connections from your address",
         ),
         (
-            Self::AddressConnects,
+            Self::AddressConnectRate,
             "address",
             "connects",
             "your address connects too often",
@@ -142,6 +143,7 @@ pub struct Peer {
 pub struct Quota {
     /// Held only to be released on drop.
     _slots: [Option<ConnectionSlot>; 2],
+    /// The buckets to charge, their rate, and the limit that a rejection names; `None` for an exempt address.
     charged_to: Option<(Arc<Limiters>, RateLimit, ExceededLimit)>,
 }
 
@@ -216,7 +218,6 @@ impl Edge {
         self.exempt.iter().any(|network| network.contains(address))
     }
 
-    /// Whether an address is a trusted proxy's.
     pub(crate) fn is_proxy(&self, address: IpAddr) -> bool {
         self.proxies.iter().any(|proxy| proxy.contains(address))
     }
@@ -234,7 +235,7 @@ impl Edge {
         limiters
             .connects
             .take(self.address_connects, now_ns)
-            .map_err(|wait_ms| self.reject(ExceededLimit::AddressConnects, wait_ms))?;
+            .map_err(|wait_ms| self.reject(ExceededLimit::AddressConnectRate, wait_ms))?;
         let slot = limiters.open(self.address_connections_max);
         slot.ok_or_else(|| self.reject(ExceededLimit::AddressConnections, SLOT_RETRY_AFTER_MS))
     }

@@ -14,7 +14,9 @@ const NANOS_PER_S: u64 = 1_000_000_000;
 /// How fast a token bucket refills and how much it holds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RateLimit {
+    /// The time to refill one token.
     cost_ns: u64,
+    /// The time to refill the whole bucket.
     burst_ns: u64,
 }
 

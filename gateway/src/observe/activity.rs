@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-/// The entities counted between two readings. Once the table is full, further entities are ignored: a hot entity is among the
+/// The limit on entities counted between two readings. Once the table is full, further entities are ignored: a hot entity is among the
 /// first to appear.
 const COUNTED_MAX: usize = 1_024;
-/// The entities in one reading.
+/// The limit on entities that one reading reports.
 const HOTTEST_MAX: usize = 10;
 
 /// One reading of a gateway's activity.

@@ -47,13 +47,14 @@ pub enum ResumedFrom {
 }
 
 #[derive(Debug)]
-struct PerKind {
+struct KindMetrics {
     ok: Counter,
+    /// One counter per error code, indexed by the first field of [`ErrorCode::spec`].
     failed: Vec<Counter>,
     seconds: Histogram,
 }
 
-impl PerKind {
+impl KindMetrics {
     fn new(name: &'static str, codes: &[ErrorCode]) -> Self {
         let total = |code| counter!("gateway_requests_total", "type" => name, "code" => code);
         Self {
@@ -69,11 +70,14 @@ pub struct Metrics {
     pub(crate) connections: Gauge,
     pub(crate) slow_disconnects: Counter,
     pub(crate) deliveries: Counter,
+    /// Updates that were merged for slow clients.
     pub(crate) merged: Counter,
+    /// Events that are queued for slow clients.
     pub(crate) waiting_events: Gauge,
     resumes: [Counter; 3],
     pub(crate) refused_connections: Counter,
-    kinds: Vec<(&'static str, OnceLock<PerKind>)>,
+    /// The label and handles of each request kind, indexed by [`RequestKind::number`].
+    kinds: Vec<(&'static str, OnceLock<KindMetrics>)>,
     pub(crate) served: Arc<RequestStats>,
     codes: Vec<ErrorCode>,
 }
@@ -91,7 +95,7 @@ impl Metrics {
         let per_kind =
             |&(_, name): &(RequestKind, &'static str)| match calls.contains(&(name, false)) {
                 true => (name, OnceLock::new()),
-                false => (name, PerKind::new(name, &codes).into()),
+                false => (name, KindMetrics::new(name, &codes).into()),
             };
         Self {
             connections: gauge!("gateway_connections"),
@@ -130,7 +134,7 @@ impl Metrics {
         let Some((name, handles)) = self.kinds.get(kind.number()) else {
             return;
         };
-        let handles = handles.get_or_init(|| PerKind::new(name, &self.codes));
+        let handles = handles.get_or_init(|| KindMetrics::new(name, &self.codes));
         match code {
             None => handles.ok.increment(1),
             Some(code) => {

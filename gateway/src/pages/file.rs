@@ -20,7 +20,7 @@ const REVALIDATE: HeaderValue = HeaderValue::from_static("no-cache");
 
 #[derive(Debug)]
 pub struct File {
-    kind: &'static str,
+    content_type: &'static str,
     pub bytes: Bytes,
     /// The content hash, in hexadecimal.
     pub tag: String,
@@ -68,7 +68,7 @@ impl File {
     /// The extension of `name` determines the content type.
     pub fn new(name: &str, bytes: Bytes) -> Self {
         Self {
-            kind: content_type_of(name),
+            content_type: content_type_of(name),
             tag: format!("{:032x}", xxh3_128(&bytes)),
             bytes,
             gzipped: OnceLock::new(),
@@ -82,8 +82,8 @@ impl File {
             false => None,
         };
         // RFC 9110 requires a distinct ETag for each encoding.
-        let form = gzipped.map_or("", |_| "-gzip");
-        let etag = format!("\"{}{form}\"", self.tag);
+        let encoding_suffix = gzipped.map_or("", |_| "-gzip");
+        let etag = format!("\"{}{encoding_suffix}\"", self.tag);
         let mut response = if matches_etag(request, &etag) {
             StatusCode::NOT_MODIFIED.into_response()
         } else {
@@ -92,7 +92,7 @@ impl File {
         let has_body = response.status() == StatusCode::OK;
         let headers = response.headers_mut();
         if has_body {
-            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(self.kind));
+            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(self.content_type));
         }
         if has_body && gzipped.is_some() {
             headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
@@ -149,7 +149,7 @@ mod tests {
     fn gzip_is_served_if_accepted_and_shorter() {
         let long = File::new("a.js", "let a;\n".repeat(99).into());
         let short = File::new("b.js", "let b;\n".into());
-        for (accepted, is_packed) in [
+        for (accepted, is_gzipped) in [
             ("gzip, deflate, br", true),
             ("br;q=1.0, GZIP;q=0.5", true),
             ("gzip;q=0", false),
@@ -157,7 +157,7 @@ mod tests {
         ] {
             let request = header_map(&[(header::ACCEPT_ENCODING, accepted)]);
             let headers = long.answer(&request, None).headers().clone();
-            assert_eq!(headers.contains_key(header::CONTENT_ENCODING), is_packed);
+            assert_eq!(headers.contains_key(header::CONTENT_ENCODING), is_gzipped);
             assert_eq!(headers[header::VARY], "accept-encoding");
             let headers = short.answer(&request, None).headers().clone();
             assert!(!headers.contains_key(header::CONTENT_ENCODING));

@@ -22,7 +22,7 @@ impl std::fmt::Debug for WebFiles {
 /// The console's files are served as they are, without the shop's layout, bundling or translations.
 pub const CONSOLE: &str = "console/";
 
-/// URLs omit the area's folder, so that moving a file breaks no link. Only `languages/` and [`CONSOLE`] stay.
+/// Strips a path's folders, so that moving a file breaks no link. Paths in `languages/` and [`CONSOLE`] are kept whole.
 fn served_name(path: &str) -> String {
     let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
     match path.starts_with("languages/") || path.starts_with(CONSOLE) {
@@ -31,7 +31,7 @@ fn served_name(path: &str) -> String {
     }
 }
 
-/// A file's served name and content. Imports name paths of the checkout, so they lose their folders like the URLs.
+/// A file's served name and content. A script's import paths lose their folders too, to match the served names.
 fn served(path: &str, bytes: Bytes) -> (String, Bytes) {
     let is_page_script = path.ends_with(".js") && !path.starts_with(CONSOLE);
     let script = is_page_script

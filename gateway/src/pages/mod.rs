@@ -24,7 +24,7 @@ use folder::WebFiles;
 /// Pages may load their own files and call the gateway and `origins`. Nothing may be inline.
 pub fn content_security_policy<'a>(
     origins: impl IntoIterator<Item = &'a str>,
-    more: &str,
+    extra_directives: &str,
 ) -> HeaderValue {
     let origins: String = origins
         .into_iter()
@@ -32,7 +32,7 @@ pub fn content_security_policy<'a>(
         .collect();
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
-         manifest-src 'self'; connect-src 'self'{origins};{more} base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         manifest-src 'self'; connect-src 'self'{origins};{extra_directives} base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
     HeaderValue::from_str(&policy).expect("the settings allow plain origins only")
 }

@@ -5,7 +5,7 @@
 use grid_core::FixedHashMap;
 use parking_lot::Mutex;
 
-/// Buckets of one quota in one scope; about 1 MB. Beyond it the least used ones are dropped, so that a flood of new
+/// The bucket limit per quota and scope (about 1 MB). Beyond it the least used ones are dropped, so that a flood of new
 /// guests or addresses does not reset an exhausted bucket.
 const BUCKETS_MAX: usize = 50_000;
 
@@ -65,6 +65,7 @@ pub(super) struct Exhausted {
 
 #[derive(Debug, Default)]
 pub(super) struct Counters {
+    /// For each [`Scope`], the time at which each bucket is full again, by the bucket's key.
     full_at_ns: Mutex<[FixedHashMap<u64, u64>; 4]>,
 }
 

@@ -1,4 +1,7 @@
-//! Charges a call's quota around its work.
+//! Charges a command's quotas before its handler runs, and refunds some of them if the command is rejected.
+//!
+//! A `Meter` is a counted resource; `commands`, `command_bytes`, `mails` and `texts` (SMS) are the settings of such meters.
+//! `Work` is the handler's future.
 
 use futures_util::FutureExt as _;
 

@@ -1,5 +1,5 @@
-//! Quotas on the storage, messages and guesses that a caller can cause. The edge limits requests per second; quotas limit their
-//! lasting effects per hour or day.
+//! Quotas on the storage, emails, SMS and wrong-code attempts that a caller can cause. The module `edge` limits requests per
+//! second; quotas limit their lasting effects per hour or day.
 //!
 //! Each use is counted for the account, the network address, the whole gateway and, for a message, the recipient. The address and
 //! gateway buckets exist once per [`Class`] of caller. Guest identities are free to create, so guests can exhaust only the quota
@@ -111,6 +111,7 @@ pub enum Class {
     /// Anonymous, or buying without an account.
     Guest,
     Account,
+    /// A user who has paid for a purchase.
     Customer,
     Staff,
 }
@@ -277,7 +278,8 @@ fn network_of(address: IpAddr) -> u128 {
     }
 }
 
-/// Counts a use. The caller's status in the grid is normally looked up only when the quota of their token's class is exhausted.
+/// Counts a use. The caller's status in the grid (purchases, staff rights) may give them a higher class than their token does.
+/// It is normally looked up only when the quota of their token's class is exhausted.
 ///
 /// # Errors
 /// `quota_exceeded`, with a time to wait; `rate_limited` while the caller's status cannot be read.
@@ -311,6 +313,7 @@ pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Cha
     Err(rejection(settings, usage.meter, exhausted))
 }
 
+/// Like [`charge`], for a caller whose class is known. It does not check whether quotas apply to the caller.
 pub fn charge_as(
     shared: &Shared,
     who: (Caller, Class),
@@ -335,7 +338,8 @@ fn rejection(settings: &QuotaSettings, meter: Meter, exhausted: Exhausted) -> Fa
     exceeded(labels, text, exhausted.retry_after_ms)
 }
 
-/// Has its own code, because clients retry `rate_limited` automatically and this wait may be hours.
+/// Counts and builds a `quota_exceeded` error; `by` and `what` are the metric labels for the scope and the quota.
+/// It has its own code, because clients retry `rate_limited` automatically and this wait may be hours.
 pub fn exceeded(
     (by, what): (&'static str, &'static str),
     text: String,

@@ -1,4 +1,4 @@
-//! A caller as a unit knows them, and their quota in that unit.
+//! Converts a caller into the user ID and roles that a deployed unit's handlers see, and charges the caller's quotas in that unit.
 
 use std::time::Duration;
 
@@ -40,20 +40,20 @@ pub(crate) fn identity(
         _ => caller.roles.has(Role::sdk(*role)),
     };
     // Undeclared names are passed on too: the cached manifest may lack a role that the partition's version has.
-    let mut own = shared
+    let mut own_roles = shared
         .identity
         .unit_roles
         .in_unit(caller.unit_roles, unit)?;
-    if !own.is_empty() && shared.grid.client.feature_level() < LEVEL_LARGE_UNITS {
-        own.clear();
+    if !own_roles.is_empty() && shared.grid.client.feature_level() < LEVEL_LARGE_UNITS {
+        own_roles.clear();
     }
-    if own.len() > OWN_ROLES_MAX {
+    if own_roles.len() > OWN_ROLES_MAX {
         return Err(Failure::bad_request(format!(
             "the token has more than {OWN_ROLES_MAX} roles of `{unit}`: grant only those that the unit declares"
         )));
     }
     let roles = SdkRole::ALL.into_iter().filter(is_granted).collect();
-    Ok((Some(caller.user.0), roles, own))
+    Ok((Some(caller.user.0), roles, own_roles))
 }
 
 /// Fills in a space's default quotas.
@@ -81,7 +81,7 @@ pub(crate) async fn charge(
         unit: UnitQuota::new(name, hourly),
         ..Usage::of(meter, amount)
     };
-    let advise = |failure: Failure| Failure {
+    let add_advice = |failure: Failure| Failure {
         message: format!(
             "{}; an operator sets it with `grid {kind} limits {name}`",
             failure.message
@@ -90,7 +90,7 @@ pub(crate) async fn charge(
         ..failure
     };
     let one = usage(Meter::UnitCommands, 1, limits.quota_commands);
-    let command = quotas::charge(shared, caller, one).await.map_err(advise)?;
+    let command = quotas::charge(shared, caller, one).await.map_err(add_advice)?;
     if input_bytes > FREE_BYTES {
         let bytes = usage(
             Meter::UnitCommandBytes,
@@ -98,7 +98,7 @@ pub(crate) async fn charge(
             limits.quota_bytes,
         );
         let charged = quotas::charge(shared, caller, bytes).await;
-        command.settle(charged).map_err(advise)?;
+        command.settle(charged).map_err(add_advice)?;
     }
     Ok(())
 }

@@ -1,4 +1,8 @@
 //! The calls `unit_command` and `unit_query`, which carry the calls of all deployed units.
+//!
+//! A call is first admitted: checked against the unit's cached manifest, so that an invalid one costs no log entry. An
+//! `Address` is an entity's `unit/type/id` with its routing key. Fuel measures the WebAssembly instructions that a handler has
+//! run.
 
 use std::sync::Arc;
 
@@ -58,6 +62,7 @@ pub(super) struct UnitCall {
     pub(super) input: Option<Box<RawValue>>,
 }
 
+/// Parses a call; the list of ignored fields is always empty.
 /// The input is kept as text, so that its numbers reach the unit unrounded.
 fn read(_: &Call, sent: RawRequest<'_>) -> Result<(UnitCall, Vec<String>), Failure> {
     #[derive(Deserialize)]
@@ -83,7 +88,6 @@ fn read(_: &Call, sent: RawRequest<'_>) -> Result<(UnitCall, Vec<String>), Failu
     Ok((call, Vec::new()))
 }
 
-/// A handler's output.
 struct Output {
     json: Json,
     ignored: Vec<String>,
@@ -106,7 +110,8 @@ impl CallResponse for Output {
     }
 }
 
-/// The call to an entity's watch handler that admits a subscriber. Its key follows the cached manifest, if there is one.
+/// Builds the call to an entity's watch handler, which authorises a subscriber and returns their first snapshot. The routing key
+/// follows the cached manifest, if there is one.
 pub(crate) fn subscription(
     shared: &Shared,
     to: Address,
@@ -124,8 +129,9 @@ pub(crate) fn subscription(
 }
 
 /// The parts of a checked call that its response needs. The call itself moves to the grid.
-struct Admitted {
+struct AdmittedCall {
     unit: Arc<CachedUnit>,
+    /// The manifest's indexes of the entity type, and of the handler within it.
     handler: (usize, usize),
     roles: Roles,
     input: Json,
@@ -133,7 +139,7 @@ struct Admitted {
     ignored: Vec<String>,
 }
 
-impl Admitted {
+impl AdmittedCall {
     /// Checks the handler and the roles.
     fn new(
         unit: Arc<CachedUnit>,
@@ -163,10 +169,11 @@ impl Admitted {
 }
 
 /// Rejects a field of the handler's input that was sent outside the input. Accepts all calls that are not a unit's.
+/// `outer_fields` is a JSON object of the fields that were sent elsewhere in the request.
 pub(crate) async fn check_stray(
     (shared, by): (&Shared, Requester<'_>),
     (call, sent): (&Call, RawRequest<'_>),
-    stray: &str,
+    outer_fields: &str,
 ) -> Result<(), Failure> {
     let kind = match call.name {
         COMMAND => Kind::Command,
@@ -177,7 +184,7 @@ pub(crate) async fn check_stray(
     let (admitted, _) = admit(shared, &by.caller, kind, &sent).await?;
     let known = KnownFields::of(admitted.input_schema());
     let input = EffectiveRequest::new(&known, Place::Input, admitted.input.as_str());
-    input.check(stray).map_err(Failure::bad_request)
+    input.check(outer_fields).map_err(Failure::bad_request)
 }
 
 async fn admit(
@@ -185,7 +192,7 @@ async fn admit(
     caller: &Caller,
     kind: Kind,
     sent: &UnitCall,
-) -> Result<(Admitted, units::Call), Failure> {
+) -> Result<(AdmittedCall, units::Call), Failure> {
     let to = Address::parse(&sent.entity).map_err(Failure::bad_request)?;
     units::check_name(&sent.name).map_err(Failure::bad_request)?;
     let text = sent.input.as_deref().map_or("{}", RawValue::get);
@@ -201,14 +208,14 @@ async fn admit(
         own_roles,
     };
     let admitted = if let Some(unit) = shared.units.cached(&call.to.unit)
-        && let Ok(admitted) = Admitted::new(unit, kind, &call, &input)
+        && let Ok(admitted) = AdmittedCall::new(unit, kind, &call, &input)
         && (admitted.ignored.is_empty() || admitted.unit.is_recent())
     {
         admitted
     } else {
-        // A rejection needs the current version.
+        // The cache may be stale, so only the current manifest may reject a call.
         let unit = shared.units.fetch_for(&shared.grid, &call.to).await?;
-        Admitted::new(unit, kind, &call, &input)?
+        AdmittedCall::new(unit, kind, &call, &input)?
     };
     call.to = admitted.unit.place(call.to);
     Ok((admitted, call))
@@ -252,7 +259,7 @@ async fn run(context: CallContext<'_>, kind: Kind, sent: UnitCall) -> Result<Out
     }
 }
 
-fn finish(admitted: Admitted, kind: Kind, mut called: Called) -> Result<Output, Failure> {
+fn finish(admitted: AdmittedCall, kind: Kind, mut called: Called) -> Result<Output, Failure> {
     // The SDK reports an unreadable input with the parser's message.
     if let Outcome::Rejected { code, message } = &mut called.outcome
         && code == "bad_request"
@@ -268,10 +275,10 @@ fn finish(admitted: Admitted, kind: Kind, mut called: Called) -> Result<Output, 
     })
 }
 
-/// Makes the last checks before the log.
+/// Rejects misplaced fields and commands of a throttled unit, then builds the idempotent operation.
 fn prepare(
     context: &CallContext<'_>,
-    admitted: &Admitted,
+    admitted: &AdmittedCall,
     call: &units::Call,
     (user, partition): (UserId, PartitionId),
 ) -> Result<Operation, Failure> {
@@ -305,7 +312,7 @@ fn prepare(
 
 async fn command(
     context: &CallContext<'_>,
-    admitted: &Admitted,
+    admitted: &AdmittedCall,
     call: units::Call,
 ) -> Result<Called, Failure> {
     let (shared, unit) = (context.shared, &*admitted.unit);

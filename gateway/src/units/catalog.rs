@@ -1,5 +1,9 @@
-//! The gateway's cache of deployed units and spaces. It lets the gateway refuse a call before the log: one that names no handler, lacks a
-//! role, or exceeds the unit's share. The partition checks every call again, so a stale entry admits nothing wrongly.
+//! The gateway's cache of deployed units and spaces. It lets the gateway reject a call without a log entry: one that names no
+//! handler, lacks a role, or is throttled because the unit has used up its share of the partition's time.
+//! The partition checks every call again, so a stale entry admits nothing wrongly.
+//!
+//! An `Address` is an entity's `unit/type/id` with its routing key. Entities of a grouped type are routed by their group, so
+//! the key depends on the manifest.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +31,7 @@ use crate::protocol::code::ErrorCode;
 
 /// While a unit is throttled, one command at a time tests whether it still is. The next may follow after this long.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
-/// Where the partition cannot check the gateway's work, as with quotas and query strings, an older entry is read again.
+/// The maximum age of an entry for decisions that the partition does not check again: quotas, and the types in query strings.
 const RECENT_AGE_MAX: Duration = Duration::from_secs(1);
 /// A lookup that any partition can answer turns to the next one after this long.
 const LOOKUP_STAGGER: Duration = Duration::from_millis(250);
@@ -79,7 +83,7 @@ pub(crate) struct CachedUnit {
     checked_at: Mutex<Instant>,
     /// For each partition, the time until which commands are refused.
     throttles: Vec<Mutex<Option<Instant>>>,
-    /// By outcome, for commands and for queries.
+    /// Call counters by outcome: commands at index 0, queries at index 1.
     calls: [[Counter; OUTCOMES.len()]; 2],
     fuel: Counter,
 }
@@ -131,24 +135,24 @@ impl CachedUnit {
     }
 
     /// Switches an address to its grouped key if its entity type is grouped.
-    pub(super) fn place(&self, to: Address) -> Address {
-        match self.manifest.entity(&to.entity) {
-            Some(entity) if entity.grouped => to.into_grouped(),
-            _ => to,
+    pub(super) fn place(&self, address: Address) -> Address {
+        match self.manifest.entity(&address.entity) {
+            Some(entity) if entity.grouped => address.into_grouped(),
+            _ => address,
         }
     }
 
-    /// The position of the handler that a call names, for [`Self::item`].
+    /// The indexes of the entity type and of the handler that a call names, for [`Self::item`].
     pub(super) fn handler(
         &self,
-        to: &Address,
+        address: &Address,
         kind: Kind,
         name: &str,
     ) -> Result<(usize, usize), Failure> {
         self.require_unit()?;
         let (entity, declared) = self
             .interface
-            .entity(&to.entity)
+            .entity(&address.entity)
             .map_err(Failure::not_found)?;
         let (item, _) = declared.handler(kind, name).map_err(Failure::not_found)?;
         Ok((entity, item))
@@ -215,10 +219,10 @@ impl Catalog {
     }
 
     /// Switches an address to its grouped key if the cached manifest says that its type is grouped.
-    pub(crate) fn place(&self, to: Address) -> Address {
-        match self.cached(&to.unit) {
-            Some(unit) => unit.place(to),
-            None => to,
+    pub(crate) fn place(&self, address: Address) -> Address {
+        match self.cached(&address.unit) {
+            Some(unit) => unit.place(address),
+            None => address,
         }
     }
 
@@ -226,20 +230,20 @@ impl Catalog {
     pub(crate) async fn is_grouped(
         &self,
         grid: &Grid,
-        of: &Address,
+        address: &Address,
         since: Instant,
     ) -> Result<Option<bool>, Failure> {
         let cached = self
-            .cached(&of.unit)
+            .cached(&address.unit)
             .filter(|unit| *unit.checked_at.lock() > since);
         let found = match cached {
             Some(unit) => Ok(unit),
-            None => self.fetch_for(grid, of).await,
+            None => self.fetch_for(grid, address).await,
         };
         match found {
             Ok(unit) => {
                 unit.require_unit()?;
-                let entity = unit.manifest.entity(&of.entity);
+                let entity = unit.manifest.entity(&address.entity);
                 Ok(entity.map(|entity| entity.grouped))
             }
             Err(failure) if failure.code == ErrorCode::NotFound => Ok(None),
@@ -251,10 +255,10 @@ impl Catalog {
     pub(super) async fn fetch_for(
         &self,
         grid: &Grid,
-        of: &Address,
+        address: &Address,
     ) -> Result<Arc<CachedUnit>, Failure> {
-        let partition = grid.layout.partition_of(self.place(of.clone()).key);
-        self.fetch_any(grid, &of.unit, partition).await
+        let partition = grid.layout.partition_of(self.place(address.clone()).key);
+        self.fetch_any(grid, &address.unit, partition).await
     }
 
     /// Like [`Self::fetch`], from a following partition if `first` does not answer.

@@ -45,7 +45,7 @@ fn items(entity: &EntityManifest, kind: Kind) -> impl Iterator<Item = &ItemManif
     entity.items.iter().filter(move |one| one.item.kind == kind)
 }
 
-/// The commands, queries and the watch handler, which is also a query.
+/// The commands, queries and the watch handler: the query that returns a subscriber's first snapshot.
 fn handlers(entity: &EntityManifest) -> impl Iterator<Item = &ItemManifest> {
     let items = entity.items.iter();
     items.filter(|one| one.item.kind.has_callers())

@@ -1,4 +1,5 @@
-//! Reads a handler's input, which is normalised JSON. A usual input needs no JSON tree.
+//! Finds the undeclared fields of a unit handler's input, and computes its fingerprint, which detects an idempotency key that is
+//! reused for another input. The input is normalised JSON text; a flat object is handled without parsing it into a tree.
 
 use serde_json::Value;
 use smallvec::SmallVec;
@@ -37,7 +38,7 @@ pub(super) fn fingerprint(input: &str) -> Result<String, Failure> {
     sorted_if_flat(input).map_or_else(|| sorted_by_tree(input), Ok)
 }
 
-/// The tree may have rounded long numbers, so those are appended from the text.
+/// Sorts the fields by parsing the input into a `Value`. That may round long numbers, so those are appended from the text.
 fn sorted_by_tree(input: &str) -> Result<String, Failure> {
     let parsed: Value =
         serde_json::from_str(input).map_err(|error| Failure::bad_request(shape::reason(&error)))?;

@@ -11,7 +11,7 @@ const UNIT_FAILED: &str = "unit_failed";
 pub(crate) const DEPLOYMENT_REFUSED: &str = "deployment_refused";
 pub const CODES: [&str; 3] = [UNIT_REJECTED, UNIT_FAILED, DEPLOYMENT_REFUSED];
 
-/// The least wait that a busy unit asks for. A full queue has no time at which it will have room.
+/// The minimum retry delay for a busy unit. A unit whose queue is full cannot report a delay of its own.
 const RETRY_AFTER_MS_MIN: u64 = 50;
 
 pub(super) fn busy(reason: &str, wait_ms: u64) -> Failure {

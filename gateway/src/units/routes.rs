@@ -148,7 +148,7 @@ async fn list(shared: SharedState) -> HttpResult {
     ok(&json!({"units": active.collect::<Vec<_>>()}))
 }
 
-async fn current(shared: &Shared, unit: UnitPath) -> Result<Arc<CachedUnit>, Failure> {
+async fn fetch_unit(shared: &Shared, unit: UnitPath) -> Result<Arc<CachedUnit>, Failure> {
     let unit = unit.map(|Path(unit)| unit).unwrap_or_default();
     units::check_name(&unit).map_err(Failure::bad_request)?;
     let known = shared
@@ -167,7 +167,7 @@ async fn describe(shared: SharedState, unit: UnitPath) -> HttpResult {
         manifest: &'a Json,
     }
 
-    let unit = current(&shared, unit).await?;
+    let unit = fetch_unit(&shared, unit).await?;
     ok(&Described {
         unit: &unit.manifest.name,
         version: unit.version,
@@ -176,11 +176,11 @@ async fn describe(shared: SharedState, unit: UnitPath) -> HttpResult {
 }
 
 async fn openapi(shared: SharedState, unit: UnitPath) -> HttpResult {
-    let unit = current(&shared, unit).await?;
+    let unit = fetch_unit(&shared, unit).await?;
     ok(&documents::openapi(&unit.manifest, unit.version))
 }
 
 async fn asyncapi(shared: SharedState, unit: UnitPath) -> HttpResult {
-    let unit = current(&shared, unit).await?;
+    let unit = fetch_unit(&shared, unit).await?;
     ok(&documents::asyncapi(&unit.manifest, unit.version))
 }

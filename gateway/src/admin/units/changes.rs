@@ -1,5 +1,8 @@
 //! Starts deployments, rollbacks and removals. The gateway prepares the module and checks compatibility; the partitions then
 //! finish the change by themselves.
+//!
+//! A unit's epoch numbers its changes. A request names the epoch that it expects, so that concurrent changes cannot overwrite
+//! each other. A `Break` is a change that is incompatible with existing callers or stored state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,7 +52,7 @@ pub(super) fn check_operator(
 }
 
 #[derive(Serialize)]
-pub(super) struct Started {
+pub(super) struct ChangeResponse {
     pub(super) unit: String,
     /// The change is complete once the unit's description has this epoch and no pending change.
     pub(super) epoch: u64,
@@ -100,7 +103,7 @@ pub(super) fn parse_break_class(name: &str) -> Result<Class, Failure> {
 }
 
 /// Compares two manifests off the gateway's own threads, since large schemas take a while.
-pub(super) async fn compare(
+pub(super) async fn find_breaks(
     old: &VersionInfo,
     new: Manifest,
     check: fn(&Manifest, &Manifest) -> Vec<Break>,
@@ -131,7 +134,7 @@ pub(super) async fn execute(
     }
 }
 
-/// Returns the change's epoch.
+/// Submits a change to the coordinator (partition 0), and returns the change's epoch.
 pub(super) async fn start(
     shared: &Shared,
     operator: &AuthenticatedCaller,
@@ -288,7 +291,7 @@ pub(crate) async fn deploy(
         options.services,
         services,
     )?;
-    let mut started = Started {
+    let mut started = ChangeResponse {
         unit,
         epoch,
         changed: true,
@@ -296,7 +299,7 @@ pub(crate) async fn deploy(
     };
     match (pending, &active) {
         (Some(pending), _) if pending.digest.as_ref() == Some(&release.digest) => {
-            return ok(&Started {
+            return ok(&ChangeResponse {
                 epoch: pending.epoch,
                 ..started
             });
@@ -308,13 +311,13 @@ pub(crate) async fn deploy(
                 && active.webhooks == release.webhooks
                 && active.services == release.services =>
         {
-            return ok(&Started {
+            return ok(&ChangeResponse {
                 changed: false,
                 ..started
             });
         }
         (None, Some(active)) => {
-            let breaks = compare(active, manifest, deployment_breaks).await?;
+            let breaks = find_breaks(active, manifest, deployment_breaks).await?;
             started.forced = check_breaks(breaks, options.force, &options.allow)?;
             check_module_limit(&shared, &started.unit).await?;
         }
@@ -397,13 +400,13 @@ pub(crate) async fn change(
         && let Some((active, previous)) = current.active.zip(current.previous)
     {
         forced = check_breaks(
-            compare(&active, manifest_of(&previous)?, rollback_breaks).await?,
+            find_breaks(&active, manifest_of(&previous)?, rollback_breaks).await?,
             force,
             &allow,
         )?;
     }
     let epoch = start(&shared, &operator, (&unit, expected), action).await?;
-    ok(&Started {
+    ok(&ChangeResponse {
         unit,
         epoch,
         changed: true,
@@ -411,6 +414,7 @@ pub(crate) async fn change(
     })
 }
 
+/// Retries or discards all of a unit's failed tasks. `homes` has one routing key per partition.
 async fn resolve_failed(
     shared: &Shared,
     operator: &AuthenticatedCaller,

@@ -1,4 +1,8 @@
 //! Lists a unit's entities and failed tasks page by page, and likewise one entity's values.
+//!
+//! A task is deferred work of an entity, such as a timer or a webhook. An `Address` is an entity's `unit/type/id` with its
+//! routing key, and `home` is a key that routes a query to one partition. Partition 0 coordinates deployments, so an empty
+//! listing is checked for an unknown unit only while that partition is reachable.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -16,8 +20,8 @@ use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
 use crate::units::{DEPLOYMENT_REFUSED, query_latest};
 
-/// The nodes of an older build cannot decode these queries and commands.
-pub(super) fn check_level(shared: &Shared) -> Result<(), Failure> {
+/// Rejects inspections and repairs until the upgrade is finished, because older nodes cannot decode them.
+pub(super) fn check_feature_level(shared: &Shared) -> Result<(), Failure> {
     let advice = "single entities and tasks need a newer feature level: upgrade every node, then run `grid upgrade finish`";
     match shared.grid.client.feature_level() >= LEVEL_FAULT_ISOLATION {
         true => Ok(()),
@@ -26,7 +30,7 @@ pub(super) fn check_level(shared: &Shared) -> Result<(), Failure> {
 }
 
 /// Resolves `type/id`. The key depends on whether the type is grouped, according to a manifest read after `since`.
-pub(super) async fn address(
+pub(super) async fn resolve_address(
     shared: &Shared,
     unit: &str,
     entity: &str,
@@ -34,17 +38,17 @@ pub(super) async fn address(
 ) -> Result<Address, Failure> {
     let parts = entity.split_once('/');
     let (entity, id) = parts.ok_or_else(|| Failure::bad_request("write `entity` as TYPE/ID"))?;
-    let plain = Address::new(unit, entity, id).map_err(Failure::bad_request)?;
+    let ungrouped = Address::new(unit, entity, id).map_err(Failure::bad_request)?;
     if !has_large_units(shared) {
-        return Ok(plain);
+        return Ok(ungrouped);
     }
-    let member = plain.clone().into_grouped();
-    let is_grouped = match shared.units.is_grouped(&shared.grid, &plain, since).await? {
+    let grouped = ungrouped.clone().into_grouped();
+    let is_grouped = match shared.units.is_grouped(&shared.grid, &ungrouped, since).await? {
         Some(is_grouped) => is_grouped,
         // A forced deployment may have dropped the type, and left its entities.
-        None => read_entity(shared, &member).await?.is_some(),
+        None => read_entity(shared, &grouped).await?.is_some(),
     };
-    Ok(if is_grouped { member } else { plain })
+    Ok(if is_grouped { grouped } else { ungrouped })
 }
 
 fn parameters<const N: usize>(uri: &Uri, names: [&str; N]) -> Result<[Option<String>; N], Failure> {
@@ -80,7 +84,7 @@ pub(super) async fn entities(
     Path(unit): Path<String>,
     uri: Uri,
 ) -> HttpResult {
-    check_level(&shared)?;
+    check_feature_level(&shared)?;
     let [after] = parameters(&uri, ["after"])?;
     let after = after
         .map(|text| text.parse().map_err(|_| bad_cursor()))
@@ -107,9 +111,9 @@ pub(super) async fn entities(
 /// The first page of an entity.
 pub(super) async fn read_entity(
     shared: &Shared,
-    of: &Address,
+    address: &Address,
 ) -> Result<Option<Box<EntityDetails>>, Failure> {
-    details(shared, Query::Entity { key: of.key }).await
+    details(shared, Query::Entity { key: address.key }).await
 }
 
 async fn details(shared: &Shared, query: Query) -> Result<Option<Box<EntityDetails>>, Failure> {
@@ -120,19 +124,19 @@ async fn details(shared: &Shared, query: Query) -> Result<Option<Box<EntityDetai
 }
 
 pub(super) async fn entity(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
-    check_level(&shared)?;
+    check_feature_level(&shared)?;
     let [entity, paging @ ..] = parameters(&uri, ["entity", "prefix", "after", "limit"])?;
-    let of = address(&shared, &unit, &entity.unwrap_or_default(), Instant::now()).await?;
+    let address = resolve_address(&shared, &unit, &entity.unwrap_or_default(), Instant::now()).await?;
     let query = match paging {
-        [None, None, None] => Query::Entity { key: of.key },
+        [None, None, None] => Query::Entity { key: address.key },
         // Below the feature level of large units, every entity fits into one page.
-        [None, None, _] if !has_large_units(&shared) => Query::Entity { key: of.key },
+        [None, None, _] if !has_large_units(&shared) => Query::Entity { key: address.key },
         _ if !has_large_units(&shared) => {
             let advice = "`prefix` and `after` need a newer feature level: leave them out, or run `grid upgrade finish`";
             return Err(Failure::refused(DEPLOYMENT_REFUSED, advice.to_owned()).into());
         }
         [prefix, after, limit] => Query::EntityPage {
-            key: of.key,
+            key: address.key,
             prefix: prefix.unwrap_or_default(),
             after,
             limit: page_limit(limit.as_deref())?,
@@ -140,7 +144,7 @@ pub(super) async fn entity(shared: SharedState, Path(unit): Path<String>, uri: U
     };
     let missing = || {
         Failure::not_found(format!(
-            "{of} does not exist: see `grid unit entities {unit}`"
+            "{address} does not exist: see `grid unit entities {unit}`"
         ))
     };
     ok(&details(&shared, query).await?.ok_or_else(missing)?)
@@ -164,10 +168,10 @@ fn successor(cursor: &str) -> Option<(Uuid, TaskId)> {
 }
 
 pub(super) async fn failed(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
-    check_level(&shared)?;
+    check_feature_level(&shared)?;
     let [entity, after] = parameters(&uri, ["entity", "after"])?;
     let entity_key = match entity {
-        Some(entity) => Some(address(&shared, &unit, &entity, Instant::now()).await?.key),
+        Some(entity) => Some(resolve_address(&shared, &unit, &entity, Instant::now()).await?.key),
         None => None,
     };
     let first = match after {

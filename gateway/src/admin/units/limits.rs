@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::changes::{Started, check_operator, refused, start};
+use super::changes::{ChangeResponse, check_operator, refused, start};
 use super::spaces::definition_of;
 use super::{has_large_units, require_deployed};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
@@ -32,7 +32,7 @@ pub struct LimitsRequest {
     epoch: Option<u64>,
 }
 
-/// The default quotas are those of this gateway.
+/// The limits as JSON, with defaults filled in. The default quotas come from this gateway's settings.
 fn effective(shared: &Shared, limits: &Limits) -> Value {
     let hourly = |meter: Meter| meter.hourly_for_account(&shared.settings.quotas);
     let entity_bytes = match has_large_units(shared) {
@@ -51,11 +51,11 @@ fn effective(shared: &Shared, limits: &Limits) -> Value {
 
 pub(super) async fn show(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
     let current = require_deployed(&shared, &unit).await?;
-    let mut both = [current.limits, Limits::default()];
+    let mut current_and_default = [current.limits, Limits::default()];
     if definition_of(&current).is_some() {
-        both = both.map(with_space_quotas);
+        current_and_default = current_and_default.map(with_space_quotas);
     }
-    let [limits, defaults] = both.map(|limits| effective(&shared, &limits));
+    let [limits, defaults] = current_and_default.map(|limits| effective(&shared, &limits));
     ok(&json!({
         "unit": unit,
         "limits": limits,
@@ -96,7 +96,7 @@ pub(super) async fn set(
         let expected = (unit.as_str(), sent.epoch.unwrap_or(epoch));
         epoch = start(&shared, &operator, expected, Action::Limit(limits)).await?;
     }
-    ok(&Started {
+    ok(&ChangeResponse {
         unit,
         epoch,
         changed,

@@ -1,4 +1,7 @@
 //! The operators' routes for deployed units: their status and logs here, and the rest in the submodules.
+//!
+//! `home` is a key that routes a query to one partition. Partition 0 coordinates deployments, so a unit's description is read
+//! only if `unreachable` does not contain 0.
 
 pub mod changes;
 mod inspection;
@@ -53,14 +56,15 @@ pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
         .change("/spaces/{space}/{action}", spaces::change)
 }
 
+/// Whether the grid's feature level supports unit interface 2, with grouped entities, paging and per-unit limits.
 fn has_large_units(shared: &Shared) -> bool {
     shared.grid.client.feature_level() >= LEVEL_LARGE_UNITS
 }
 
 /// Sends a query to every partition. Returns the answers with their partitions' numbers, and the unreachable partitions.
-async fn query_all(shared: &Shared, to: impl Fn(Uuid) -> Query) -> (Vec<(u32, Answer)>, Vec<u32>) {
+async fn query_all(shared: &Shared, query_for_home: impl Fn(Uuid) -> Query) -> (Vec<(u32, Answer)>, Vec<u32>) {
     let query_one = |home: &Uuid| {
-        tokio::time::timeout(PARTITION_TIMEOUT, query_latest(&shared.grid, to(*home)))
+        tokio::time::timeout(PARTITION_TIMEOUT, query_latest(&shared.grid, query_for_home(*home)))
     };
     let (mut answers, mut unreachable) = (Vec::new(), Vec::new());
     for (partition, result) in (0..).zip(join_all(shared.units.homes.iter().map(query_one)).await) {
@@ -109,6 +113,7 @@ struct UnitSummary {
     pending: Option<Progress>,
 }
 
+/// The summary of each unit and space by name, and the numbers of the unreachable partitions.
 async fn statuses(shared: &Shared) -> (BTreeMap<String, UnitSummary>, Vec<u32>) {
     let mut units: BTreeMap<String, UnitSummary> = BTreeMap::new();
     if shared.grid.client.feature_level() < LEVEL_UNITS {

@@ -1,5 +1,8 @@
 //! Repairs and deletes single entities, and retries and discards single failed tasks. A new value is checked against the unit's
 //! schema first, so that a typo does not make an entity unreadable.
+//!
+//! A task is deferred work of an entity, such as a timer or a webhook. An `Address` is an entity's `unit/type/id` with its
+//! routing key, and `home` is a key that routes a command to one partition.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -19,7 +22,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::changes::{check_operator, execute, refused};
-use super::inspection::{address, check_level, read_entity};
+use super::inspection::{resolve_address, check_feature_level, read_entity};
 use super::require_deployed;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -70,13 +73,13 @@ fn needs_force(reason: &str) -> Failure {
     ))
 }
 
-async fn declaration(shared: &Shared, of: &Address) -> Result<EntityManifest, Failure> {
-    let active = require_deployed(shared, &of.unit).await?.active;
+async fn entity_manifest(shared: &Shared, address: &Address) -> Result<EntityManifest, Failure> {
+    let active = require_deployed(shared, &address.unit).await?.active;
     let mut manifest =
         manifest_of(&active.ok_or_else(|| refused("the unit has no active version"))?)?;
     let (index, _) = manifest
         .interface()
-        .entity(&of.entity)
+        .entity(&address.entity)
         .map_err(Failure::not_found)?;
     Ok(manifest.entities.swap_remove(index))
 }
@@ -87,7 +90,7 @@ async fn check_repair(
     key: &str,
     value: &Json,
 ) -> Result<(), Failure> {
-    let declared = declaration(shared, to).await?;
+    let declared = entity_manifest(shared, to).await?;
     let entity = read_entity(shared, to)
         .await?
         .ok_or_else(|| needs_force(&format!("{to} does not exist")))?;
@@ -126,7 +129,7 @@ pub(super) async fn edit(
     body: Body,
 ) -> HttpResult {
     check_operator(&shared, &operator)?;
-    check_level(&shared)?;
+    check_feature_level(&shared)?;
     let EditRequest {
         entity,
         row,
@@ -134,7 +137,7 @@ pub(super) async fn edit(
         expected,
         force,
     } = body.json().await?;
-    let to = address(&shared, &unit, &entity, Instant::now()).await?;
+    let to = resolve_address(&shared, &unit, &entity, Instant::now()).await?;
     if row.as_ref().is_some_and(|row| {
         !(1..=KEY_BYTES_MAX).contains(&row.len()) || row.contains(char::is_control)
     }) {
@@ -194,35 +197,35 @@ fn input_schema(handler: &ItemManifest) -> Value {
 
 async fn checked_input(
     shared: &Shared,
-    of: &Address,
+    address: &Address,
     task: &TaskId,
     (text, force): (&str, bool),
 ) -> Result<Json, Failure> {
     let request = Query::Failed {
-        home: of.key,
-        unit: of.unit.clone(),
-        first: (of.key, task.clone()),
+        home: address.key,
+        unit: address.unit.clone(),
+        first: (address.key, task.clone()),
     };
     let Answer::Failed(tasks) = query_latest(&shared.grid, request).await? else {
         return Err(Failure::unexpected("a unit's failed tasks were expected"));
     };
     let failed = tasks
         .first()
-        .filter(|first| first.key == of.key && first.task == *task);
+        .filter(|first| first.key == address.key && first.task == *task);
     let bytes_max = match failed.map(|failed| failed.kind) {
         Some(Kind::Service) => {
             let text = "the service may have seen this request, so its input cannot change: retry it as it is";
             return Err(Failure::bad_request(text));
         }
         Some(Kind::Webhook) => PAYLOAD_BYTES_MAX,
-        // An answer with its context.
+        // A reply handler's input holds both the response and the request's context.
         Some(Kind::Reply) | None => VALUE_BYTES_MAX + 2 * TASK_BYTES_MAX,
         Some(_) => TASK_BYTES_MAX,
     };
     let input = parse("input", text, bytes_max)?;
     // A repeated request finds no task here, and gets its first reply from the partition.
     if let Some(failed) = failed.filter(|_| !force) {
-        let items = declaration(shared, of).await?.items;
+        let items = entity_manifest(shared, address).await?.items;
         let declared = items
             .iter()
             .find(|one| one.item.kind == failed.kind && one.item.name == failed.name);
@@ -240,7 +243,7 @@ pub(super) async fn resolve(
     body: Body,
 ) -> HttpResult {
     check_operator(&shared, &operator)?;
-    check_level(&shared)?;
+    check_feature_level(&shared)?;
     let ResolveRequest {
         tasks,
         input,
@@ -258,9 +261,9 @@ pub(super) async fn resolve(
             ("discard", None, _) => Resolution::Discard,
             ("retry", None, _) => Resolution::Retry(None),
             ("retry", Some(text), [only]) => {
-                let of = address(&shared, &unit, &only.entity, began).await?;
+                let address = resolve_address(&shared, &unit, &only.entity, began).await?;
                 Resolution::Retry(Some(
-                    checked_input(&shared, &of, &only.task, (&text, force)).await?,
+                    checked_input(&shared, &address, &only.task, (&text, force)).await?,
                 ))
             }
             _ => return Err(Failure::bad_request(
@@ -270,7 +273,7 @@ pub(super) async fn resolve(
         };
     let mut by_home: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for TaskName { entity, task } in tasks {
-        let key = address(&shared, &unit, &entity, began).await?.key;
+        let key = resolve_address(&shared, &unit, &entity, began).await?.key;
         let home = shared.units.homes[shared.grid.layout.partition_of(key).0 as usize];
         by_home.entry(home).or_default().push((key, task));
     }

@@ -1,4 +1,7 @@
 //! The operators' routes for spaces. A space is created, altered and dropped by a deployment of its definition.
+//!
+//! A space is a key-value store of JSON entries, deployed like a unit without a module. Its epoch numbers its changes, which
+//! partition 0 coordinates.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +16,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::changes::{check_breaks, compare, parse_break_class, refused, run_blocking, start};
+use super::changes::{check_breaks, find_breaks, parse_break_class, refused, run_blocking, start};
 use super::{UnitSummary, description, statuses};
 use crate::calls::RawRequest;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
@@ -114,7 +117,7 @@ pub(super) async fn change(
     body: Body,
 ) -> HttpResult {
     operator.require_manager(MANAGERS_ONLY)?;
-    let sent: SpaceChange = body.json_with_values().await?;
+    let request: SpaceChange = body.json_with_values().await?;
     if shared.grid.client.feature_level() < LEVEL_SPACES {
         let advice =
             "spaces need a newer feature level: upgrade every node, then run `grid upgrade finish`";
@@ -130,7 +133,7 @@ pub(super) async fn change(
         .into());
     }
     let epoch = current.map_or(0, |found| found.epoch);
-    let expected = sent.epoch.unwrap_or(epoch);
+    let expected = request.epoch.unwrap_or(epoch);
     let step = match (
         action.as_str(),
         current.and_then(|found| found.pending.as_ref()),
@@ -139,13 +142,13 @@ pub(super) async fn change(
             Step::Await(pending.epoch)
         }
         // With an epoch, the retry of a finished drop gets its first reply.
-        ("drop", _) if exists || sent.epoch.is_some() => Step::Start(Action::Remove, Vec::new()),
+        ("drop", _) if exists || request.epoch.is_some() => Step::Start(Action::Remove, Vec::new()),
         ("drop" | "alter", _) if !exists => return Err(space_not_found(&name).into()),
-        ("alter", _) if sent.definition.is_none() => {
+        ("alter", _) if request.definition.is_none() => {
             return Err(Failure::bad_request("`definition` is missing").into());
         }
         ("create" | "alter", _) => {
-            Box::pin(plan_deployment(&shared, (&name, &action), current, sent)).await?
+            Box::pin(plan_deployment(&shared, (&name, &action), current, request)).await?
         }
         _ => return Err(Failure::not_found("the actions are create, alter and drop").into()),
     };
@@ -175,13 +178,13 @@ async fn plan_deployment(
     shared: &Shared,
     (name, action): (&str, &str),
     current: Option<&Description>,
-    sent: SpaceChange,
+    request: SpaceChange,
 ) -> Result<Step, Failure> {
     let mut allow = Vec::new();
-    for class in &sent.allow {
+    for class in &request.allow {
         allow.push(parse_break_class(class)?);
     }
-    let (definition, space) = (sent.definition.unwrap_or_default(), name.to_owned());
+    let (definition, space) = (request.definition.unwrap_or_default(), name.to_owned());
     let prepared = run_blocking(move || definition.prepare(&space)).await?;
     let (release, manifest) = prepared.map_err(Failure::bad_request)?;
     let pending = current.and_then(|found| found.pending.as_ref());
@@ -203,7 +206,7 @@ async fn plan_deployment(
             )));
         }
         (None, Some(active)) => {
-            let mut breaks = compare(active, manifest, deployment_breaks).await?;
+            let mut breaks = find_breaks(active, manifest, deployment_breaks).await?;
             let (all, unreachable) = statuses(shared).await;
             if unreachable.is_empty()
                 && all
@@ -212,7 +215,7 @@ async fn plan_deployment(
             {
                 breaks.retain(|one| one.class != Class::Data);
             }
-            check_breaks(breaks, sent.force, &allow)?
+            check_breaks(breaks, request.force, &allow)?
         }
     };
     Ok(Step::Start(Action::Deploy(Arc::new(release)), forced))
@@ -255,7 +258,7 @@ pub(super) async fn bulk(
     body: Body,
 ) -> HttpResult {
     operator.require_manager(MANAGERS_ONLY)?;
-    let sent: Bulk = body.json_with_values().await?;
+    let request: Bulk = body.json_with_values().await?;
     let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
-    sent.run(&shared, &access, operator.requester().key).await
+    request.run(&shared, &access, operator.requester().key).await
 }

@@ -14,7 +14,7 @@ pub struct TokenIssuers {
     pub restricted: Option<Arc<dyn RestrictedKey>>,
 }
 
-/// Tokens of the application's own sessions. They are valid in both modes.
+/// Tokens of the application's own sessions. They are valid in both authentication modes, `trusted` and `token`.
 pub trait SessionTokens: Debug + Send + Sync {
     /// Whether the token claims to be one of these. Nothing is verified.
     fn has_own_header(&self, token: &str) -> bool;

@@ -1,4 +1,4 @@
-//! Loads a provider's keys from a URL or a file: at startup, periodically, and on demand when a token names
+//! Loads an identity provider's keys (JWKS) from a URL or a file: at startup, periodically, and on demand when a token names
 //! an unknown key.
 //!
 //! Only one fetch runs at a time. On-demand fetches have a configured minimum interval, so that tokens with
@@ -22,7 +22,7 @@ use super::provider_client::{ProviderClient, ProviderUrlError};
 
 /// The longest pause after a failed fetch.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
-/// How often the pause is reconsidered, since a fetch on demand may fail meanwhile.
+/// How often the refresh loop recomputes its delay, which a failed on-demand fetch shortens.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) static JOB: JobSpec = JobSpec::new(
@@ -63,14 +63,14 @@ pub(crate) struct KeySource {
     version: AtomicU64,
     /// When the last fetch began; held during one.
     fetching: tokio::sync::Mutex<Option<Instant>>,
-    refresh: Duration,
-    refresh_min: Duration,
+    refresh_interval: Duration,
+    refresh_interval_min: Duration,
     /// Set by the periodic refresh. Fetches on demand report to it too.
     job: OnceLock<Job>,
 }
 
 impl KeySource {
-    /// A source that fetches from the provider's URL.
+    /// A source that fetches from the provider's URL. `refresh_intervals` has the periodic and the minimum interval.
     pub(crate) fn url(
         url: &str,
         refresh_intervals: (Duration, Duration),
@@ -83,7 +83,7 @@ impl KeySource {
         Ok(Self::new(location, None, refresh_intervals))
     }
 
-    /// From a file, which must be readable now.
+    /// A source that reads a file, which must be readable now.
     pub(crate) fn file(
         path: PathBuf,
         refresh_intervals: (Duration, Duration),
@@ -104,15 +104,15 @@ impl KeySource {
     fn new(
         location: KeyLocation,
         keys: Option<KeySet>,
-        (refresh, refresh_min): (Duration, Duration),
+        (refresh_interval, refresh_interval_min): (Duration, Duration),
     ) -> Self {
         Self {
             location,
             cached: RwLock::new(keys),
             version: AtomicU64::new(0),
             fetching: tokio::sync::Mutex::new(None),
-            refresh,
-            refresh_min,
+            refresh_interval,
+            refresh_interval_min,
             job: OnceLock::new(),
         }
     }
@@ -128,7 +128,7 @@ impl KeySource {
             Err(NoKey::Unknown | NoKey::NotFetched) => {}
             found => return found,
         }
-        self.fetch_unless_recent(self.refresh_min).await;
+        self.fetch_unless_recent(self.refresh_interval_min).await;
         self.cached_key(id, algorithm)
     }
 
@@ -141,11 +141,11 @@ impl KeySource {
     /// Refetches the keys periodically. Never returns, so spawn it.
     pub(crate) async fn refresh_periodically(&self, job: &Job) {
         let job = self.job.get_or_init(|| job.clone());
-        let retry_max = self.refresh.min(RETRY_PAUSE_MAX);
+        let retry_max = self.refresh_interval.min(RETRY_PAUSE_MAX);
         loop {
-            self.fetch_unless_recent(self.refresh_min).await;
+            self.fetch_unless_recent(self.refresh_interval_min).await;
             let fetched_at = Instant::now();
-            while fetched_at.elapsed() < job.retry_pause(retry_max).unwrap_or(self.refresh) {
+            while fetched_at.elapsed() < job.retry_pause(retry_max).unwrap_or(self.refresh_interval) {
                 tokio::time::sleep(CHECK_INTERVAL).await;
             }
         }

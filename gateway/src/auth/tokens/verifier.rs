@@ -145,6 +145,7 @@ impl std::fmt::Debug for OwnIssuer {
 struct Provider {
     rules: ClaimRules,
     has_tenants: bool,
+    /// The values of the claim `amr` (authentication methods) that prove a second factor.
     second_factor_amr: Vec<String>,
     keys: KeySource,
 }
@@ -264,7 +265,7 @@ impl Verifier {
         &self,
         token: &str,
         now_s: u64,
-        sets: &UnitRoleSets,
+        unit_role_sets: &UnitRoleSets,
     ) -> Result<Caller, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
@@ -272,14 +273,14 @@ impl Verifier {
         let hash = TokenHash::of(token);
         let provider = self.provider.as_ref();
         let keys_version = provider.map_or(0, |provider| provider.keys.version());
-        if let Some(known) = self.verified.get(hash, now_s, keys_version) {
-            if let Some(profile) = &known.profile {
-                self.profile_claims.insert(known.caller.user, profile);
+        if let Some(cached) = self.verified.get(hash, now_s, keys_version) {
+            if let Some(profile) = &cached.profile {
+                self.profile_claims.insert(cached.caller.user, profile);
             }
-            return Ok(known.caller);
+            return Ok(cached.caller);
         }
         // Boxed, so that the rarely needed key fetch does not enlarge every request's future.
-        let (caller, profile) = Box::pin(self.verify_uncached(token, now_s, sets)).await?;
+        let (caller, profile) = Box::pin(self.verify_uncached(token, now_s, unit_role_sets)).await?;
         let verified = Verified {
             caller,
             profile,
@@ -294,7 +295,7 @@ impl Verifier {
         &self,
         token: &str,
         now_s: u64,
-        sets: &UnitRoleSets,
+        unit_role_sets: &UnitRoleSets,
     ) -> Result<(Caller, Option<ProfileClaims>), TokenError> {
         let header = decode_header(token).map_err(|error| match error.kind() {
             // The parser rejects unknown algorithms such as `none`.
@@ -307,7 +308,7 @@ impl Verifier {
         }
         let unit_roles = |claims: &Claims, rules: &ClaimRules| {
             let names = claims.role_names(&rules.roles_claim, &rules.client);
-            sets.store(names, (now_s, claims.exp))
+            unit_role_sets.store(names, (now_s, claims.exp))
         };
         let own = self
             .own

@@ -59,7 +59,7 @@ pub(crate) fn openapi(manifest: &Manifest, version: u32) -> Value {
         }
         for item in pages::callable_indexes(entity) {
             let path = format!("/v1/units/{unit}/{}/{}", entity.name, item.item.name);
-            paths.insert(path, json!({"get": find(entity, item, &mut schemas)}));
+            paths.insert(path, json!({"get": find_operation(entity, item, &mut schemas)}));
         }
         for item in items(entity, Kind::Webhook) {
             let kind = format!("{unit}.{}.{}", entity.name, item.item.name);
@@ -98,7 +98,7 @@ pub(super) fn parameter(name: &str) -> Value {
 }
 
 /// The parts of an operation that do not depend on its input.
-fn outline(id: &str, entity: &EntityManifest, handler: &ItemManifest, output: &Value) -> Value {
+fn base_operation(id: &str, entity: &EntityManifest, handler: &ItemManifest, output: &Value) -> Value {
     let mut security = vec![json!({"trusted": []}), json!({"token": []})];
     security.extend(is_public(handler).then(|| json!({})));
     let mut operation = json!({
@@ -116,9 +116,9 @@ fn outline(id: &str, entity: &EntityManifest, handler: &ItemManifest, output: &V
     operation
 }
 
-fn find(entity: &EntityManifest, item: &ItemManifest, schemas: &mut Schemas) -> Value {
+fn find_operation(entity: &EntityManifest, item: &ItemManifest, schemas: &mut Schemas) -> Value {
     let id = format!("{}.{}.find", entity.name, item.item.name);
-    let mut operation = outline(&id, entity, item, &pages::page(entity, item, schemas));
+    let mut operation = base_operation(&id, entity, item, &pages::page(entity, item, schemas));
     let input = json!({"properties": pages::conditions(item)});
     operation["description"] = format!("{} {}", description(item), pages::order(item)).into();
     operation["parameters"] = query_parameters(&input, schemas).into();
@@ -129,7 +129,7 @@ fn operation(entity: &EntityManifest, handler: &ItemManifest, schemas: &mut Sche
     let id = format!("{}.{}", entity.name, handler.item.name);
     let input = has_input(handler).then(|| schemas.add(&format!("{id}.input"), &handler.input));
     let output = schemas.add(&format!("{id}.output"), &handler.output);
-    let mut operation = outline(&id, entity, handler, &output);
+    let mut operation = base_operation(&id, entity, handler, &output);
     let mut parameters = vec![parameter("EntityId")];
     let is_command = handler.item.kind == Kind::Command;
     parameters.extend(is_command.then(|| parameter("IdempotencyKey")));
@@ -146,7 +146,7 @@ fn operation(entity: &EntityManifest, handler: &ItemManifest, schemas: &mut Sche
 
 /// A parameter for each property of a query's input.
 fn query_parameters(input: &Value, schemas: &Schemas) -> Vec<Value> {
-    // The second step is for a schema whose root only refers to a definition.
+    // Resolved twice, because a schema's root may only refer to a definition.
     let input = schemas.resolve(schemas.resolve(input));
     let required = input["required"].as_array().map_or(&[][..], Vec::as_slice);
     let properties = input["properties"].as_object().into_iter().flatten();

@@ -1,4 +1,7 @@
-//! Describes the listings and indexes that callers may use, for both documents.
+//! Describes the listings and indexes that callers may use, for a unit's OpenAPI and AsyncAPI documents.
+//!
+//! A listing pages through all entities of a type by ID; an index orders entities, or the rows of a collection, by declared
+//! fields.
 
 use processing_unit::units::Kind;
 use processing_unit::units::manifest::{EntityManifest, ItemManifest};

@@ -2,6 +2,8 @@
 //!
 //! A WebSocket message must match exactly one message of the document. A reply or a snapshot does not name its handler, so each
 //! is a single message, and `x-reply-data` has the output of each call.
+//!
+//! An entity's watch handler is the query that authorises a subscriber and returns their first snapshot.
 
 use processing_unit::units::manifest::{EntityManifest, ItemManifest, Manifest};
 use processing_unit::units::{Audience, Kind, TOPIC};
@@ -32,21 +34,21 @@ pub(crate) fn asyncapi(manifest: &Manifest, version: u32) -> Value {
     let unit = &manifest.name;
     let mut parts = Parts::default();
     for entity in &manifest.entities {
-        let address = json!({
+        let address_schema = json!({
             "type": "string",
             "pattern": format!("^{unit}/{}/.", entity.name),
             "description": format!("`{unit}/{}/` and the entity's ID.", entity.name),
         });
         for handler in handlers(entity) {
-            parts.add_call(entity, handler, &address);
+            parts.add_call(entity, handler, &address_schema);
         }
         for item in pages::callable_indexes(entity) {
             parts.add_find(unit, entity, item);
         }
         // Without a watch handler, clients cannot subscribe to the entity's events.
         for watch in items(entity, Kind::Watch) {
-            parts.add_subscription(entity, watch, &address);
-            parts.add_events(entity, &address);
+            parts.add_subscription(entity, watch, &address_schema);
+            parts.add_events(entity, &address_schema);
         }
     }
     parts.add_responses();
@@ -91,11 +93,11 @@ fn timestamp() -> Value {
 }
 
 impl Parts {
-    fn add_call(&mut self, entity: &EntityManifest, handler: &ItemManifest, address: &Value) {
+    fn add_call(&mut self, entity: &EntityManifest, handler: &ItemManifest, address_schema: &Value) {
         let base = format!("{}.{}", entity.name, handler.item.name);
         let is_command = handler.item.kind == Kind::Command;
         let kind = if is_command { "command" } else { "query" };
-        let mut data = json!({"entity": address, "name": {"const": handler.item.name}});
+        let mut data = json!({"entity": address_schema, "name": {"const": handler.item.name}});
         if has_input(handler) {
             data["input"] = self.schemas.add(&format!("{base}.input"), &handler.input);
         }
@@ -137,8 +139,8 @@ impl Parts {
         self.requests.insert(name, message);
     }
 
-    fn add_subscription(&mut self, entity: &EntityManifest, watch: &ItemManifest, address: &Value) {
-        let fields = |kind: &str| json!({"type": {"const": kind}, "id": id(), "topic": {"const": TOPIC}, "entity": address});
+    fn add_subscription(&mut self, entity: &EntityManifest, watch: &ItemManifest, address_schema: &Value) {
+        let fields = |kind: &str| json!({"type": {"const": kind}, "id": id(), "topic": {"const": TOPIC}, "entity": address_schema});
         let mut subscribe = fields("subscribe");
         subscribe["from"] = cursor();
         subscribe["epoch"] = epoch();
@@ -155,12 +157,12 @@ impl Parts {
         }
     }
 
-    fn add_events(&mut self, entity: &EntityManifest, address: &Value) {
+    fn add_events(&mut self, entity: &EntityManifest, address_schema: &Value) {
         let events = items(entity, Kind::Event);
         for event in events.filter(|event| event.item.audience != Audience::Private) {
             let name = format!("{}.{}.event", entity.name, event.item.name);
             let data = json!({
-                "entity": address,
+                "entity": address_schema,
                 "name": {"const": event.item.name},
                 "data": self.schemas.add(&name, &event.data),
             });

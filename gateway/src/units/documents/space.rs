@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use super::http::{components, content, parameter};
 use super::schemas::Schemas;
 
-fn option(place: &str, name: &str, kind: &str) -> Value {
-    json!({"name": name, "in": place, "required": place == "path", "schema": {"type": kind}})
+fn typed_parameter(location: &str, name: &str, kind: &str) -> Value {
+    json!({"name": name, "in": location, "required": location == "path", "schema": {"type": kind}})
 }
 
 fn operation(
@@ -33,14 +33,14 @@ fn operation(
 }
 
 fn entry_operations(value: &Value, written: &Value) -> Value {
-    let stale = [option("query", "stale", "boolean")];
+    let stale = [typed_parameter("query", "stale", "boolean")];
     let options = [
         parameter("IdempotencyKey"),
-        option("query", "ttl_ms", "integer"),
+        typed_parameter("query", "ttl_ms", "integer"),
     ];
     let replies = [("200", Some(written)), ("201", Some(written))];
     let mut methods = json!({
-        "parameters": [option("path", "key", "string"), option("header", "If-Match", "string"), option("header", "If-None-Match", "string")],
+        "parameters": [typed_parameter("path", "key", "string"), typed_parameter("header", "If-Match", "string"), typed_parameter("header", "If-None-Match", "string")],
         "get": operation("read", "Read a value. Its version is the ETag.", &stale, &[("200", Some(value)), ("304", None)]),
         "put": operation("write", "Write a value.", &options, &replies),
         "patch": operation("patch", "Merge a patch into a value.", &options, &replies[..1]),
@@ -78,11 +78,11 @@ pub(crate) fn space_openapi(space: &Space, version: u32) -> Value {
         json!(definition.indexes)
     );
     let filter = [
-        option("query", "prefix", "string"),
+        typed_parameter("query", "prefix", "string"),
         json!({"name": "where", "in": "query", "description": conditions, "content": content(&json!({"type": "object"}))}),
         json!({"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": FIND_ROWS_MAX}}),
-        option("query", "after", "string"),
-        option("query", "reverse", "boolean"),
+        typed_parameter("query", "after", "string"),
+        typed_parameter("query", "reverse", "boolean"),
     ];
     let mut components = components(schemas);
     // The other responses, and the descriptions of errors, are about units' handlers.
@@ -93,7 +93,7 @@ pub(crate) fn space_openapi(space: &Space, version: u32) -> Value {
     problem["code"] =
         json!({"type": "string", "examples": ["not_found", "version_conflict", "invalid_entry"]});
     problem["data"] = json!({"type": "object"});
-    let (all, one) = (
+    let (entries_path, entry_path) = (
         format!("/v1/spaces/{name}/entries"),
         format!("/v1/spaces/{name}/entries/{{key}}"),
     );
@@ -107,8 +107,8 @@ pub(crate) fn space_openapi(space: &Space, version: u32) -> Value {
         "servers": [{"url": "/"}],
         "security": [{"trusted": []}, {"token": []}, {}],
         "paths": {
-            all: {"get": operation("query", "Get a page of entries.", &filter, &[("200", Some(&page))])},
-            one: entry_operations(&value, &written),
+            entries_path: {"get": operation("query", "Get a page of entries.", &filter, &[("200", Some(&page))])},
+            entry_path: entry_operations(&value, &written),
         },
         "components": components,
     })

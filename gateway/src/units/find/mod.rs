@@ -2,6 +2,8 @@
 //!
 //! Each partition returns its first rows after the cursor, and the gateway merges them. The cursor is a position in the common
 //! order, so any gateway can continue. A page is linearizable for each partition only.
+//!
+//! A listing orders entities by ID, and an index by declared fields. `home` is a key that routes a query to one partition.
 
 mod request;
 
@@ -73,42 +75,42 @@ struct UnitPageItem {
 async fn serve(
     context: CallContext<'_>,
     (): (),
-    sent: UnitFind,
+    request_fields: UnitFind,
 ) -> Result<Partial<UnitPage>, Failure> {
     let shared = context.shared;
-    let names = sent.entity_type.split_once('/');
+    let names = request_fields.entity_type.split_once('/');
     let (unit, entity) =
         names.ok_or_else(|| Failure::bad_request("write `entity_type` as UNIT/TYPE"))?;
-    for name in [unit, entity, sent.name.as_str()] {
+    for name in [unit, entity, request_fields.name.as_str()] {
         units::check_name(name).map_err(Failure::bad_request)?;
     }
     let (caller, roles, own_roles) = identity(shared, &context.by.caller, unit)?;
     let mut unfiltered = Find {
         unit: unit.to_owned(),
         entity: entity.to_owned(),
-        name: sent.name.clone(),
+        name: request_fields.name.clone(),
         caller,
         roles,
         own_roles,
         ..Find::default()
     };
     unfiltered.range.limit = 1;
-    let (known, find) = if let Some(known) = shared.units.cached(unit)
-        && known.is_recent()
-        && let Ok(find) = narrow(&known, &unfiltered, &sent)
+    let (cached_unit, find) = if let Some(cached_unit) = shared.units.cached(unit)
+        && cached_unit.is_recent()
+        && let Ok(find) = add_conditions(&cached_unit, &unfiltered, &request_fields)
     {
-        (known, find)
+        (cached_unit, find)
     } else {
-        let known = shared
+        let cached_unit = shared
             .units
             .fetch_any(&shared.grid, unit, PartitionId(0))
             .await?;
-        let find = narrow(&known, &unfiltered, &sent)?;
-        (known, find)
+        let find = add_conditions(&cached_unit, &unfiltered, &request_fields)?;
+        (cached_unit, find)
     };
-    let (found, missing) = fill_page(&context, &known, find).await?;
-    known.count(Kind::Query, &Outcome::Done(Json::null()), 0);
-    Ok(Partial::new(page_of(found, &sent.cursor_tag()), missing))
+    let (found, missing_partitions) = fill_page(&context, &cached_unit, find).await?;
+    cached_unit.count(Kind::Query, &Outcome::Done(Json::null()), 0);
+    Ok(Partial::new(page_of(found, &request_fields.cursor_tag()), missing_partitions))
 }
 
 fn rejection(outcome: Outcome, find: &Find) -> Failure {
@@ -119,9 +121,9 @@ fn rejection(outcome: Outcome, find: &Find) -> Failure {
 }
 
 /// Adds the request's conditions to a query for all rows, and checks it as the partitions will.
-fn narrow(known: &CachedUnit, unfiltered: &Find, sent: &UnitFind) -> Result<Find, Failure> {
-    known.require_unit()?;
-    let (at, entity) = known
+fn add_conditions(cached_unit: &CachedUnit, unfiltered: &Find, request_fields: &UnitFind) -> Result<Find, Failure> {
+    cached_unit.require_unit()?;
+    let (entity_index, entity) = cached_unit
         .interface
         .entity(&unfiltered.entity)
         .map_err(Failure::not_found)?;
@@ -129,8 +131,8 @@ fn narrow(known: &CachedUnit, unfiltered: &Find, sent: &UnitFind) -> Result<Find
         .plan(entity)
         .map_err(|outcome| rejection(outcome, unfiltered))?;
     let find = Find {
-        prefix: sent.prefix.clone().unwrap_or_default(),
-        range: sent.range((&known.manifest.entities[at], item), unfiltered.caller)?,
+        prefix: request_fields.prefix.clone().unwrap_or_default(),
+        range: request_fields.range((&cached_unit.manifest.entities[entity_index], item), unfiltered.caller)?,
         ..unfiltered.clone()
     };
     find.plan(entity)
@@ -138,11 +140,12 @@ fn narrow(known: &CachedUnit, unfiltered: &Find, sent: &UnitFind) -> Result<Find
     Ok(find)
 }
 
+/// Collects a page in up to two rounds.
 /// Rows are usually spread evenly, so each partition is first asked only for its share. Also returns the number of missing
 /// partitions.
 async fn fill_page(
     context: &CallContext<'_>,
-    known: &CachedUnit,
+    cached_unit: &CachedUnit,
     mut find: Find,
 ) -> Result<(Found, usize), Failure> {
     let limit = find.range.limit;
@@ -151,21 +154,21 @@ async fn fill_page(
         // A second round would wait for the missing partitions again.
         Coverage::Partial { .. } => limit,
     };
-    let (mut found, missing) = gather(context, known, &find, share).await?;
+    let (mut found, missing_partitions) = gather(context, cached_unit, &find, share).await?;
     find.range.limit = limit - found.rows.len() as u32;
     find.range.after = found.next();
     let has_room = find.range.limit > 0 && fitting_rows(&found) == found.rows.len();
     if share < limit && has_room && find.range.after.is_some() {
-        let (rest, _) = gather(context, known, &find, find.range.limit).await?;
+        let (rest, _) = gather(context, cached_unit, &find, find.range.limit).await?;
         found.rows.extend(rest.rows);
         found.resume = rest.resume;
     }
-    Ok((found, missing))
+    Ok((found, missing_partitions))
 }
 
 async fn gather(
     context: &CallContext<'_>,
-    known: &CachedUnit,
+    cached_unit: &CachedUnit,
     find: &Find,
     rows_each: u32,
 ) -> Result<(Found, usize), Failure> {
@@ -175,19 +178,19 @@ async fn gather(
         queries.push(context.coverage.wait(Box::pin(query)));
     }
     let mut answers = stream::iter(queries).buffer_unordered(PARTITIONS_AT_A_TIME);
-    let (mut merged, mut missing) = (Found::default(), 0);
+    let (mut merged, mut missing_partitions) = (Found::default(), 0);
     while let Some(answer) = answers.next().await {
         match answer? {
             Some(Answer::Find(Ok(page))) => merged = Found::merge([merged, page], &find.range),
             Some(Answer::Find(Err(outcome))) => {
-                known.count(Kind::Query, &outcome, 0);
+                cached_unit.count(Kind::Query, &outcome, 0);
                 return Err(rejection(outcome, find));
             }
             Some(_) => return Err(Failure::unexpected("a unit's page was expected")),
-            None => missing += 1,
+            None => missing_partitions += 1,
         }
     }
-    Ok((merged, missing))
+    Ok((merged, missing_partitions))
 }
 
 async fn query_partition(

@@ -1,4 +1,4 @@
-//! Reads the request for a page, from a message or a URL, and checks it against the unit's manifest.
+//! Reads the `unit_find` request for a page of a listing or index, from a message or a URL, and checks it against the unit's manifest.
 
 use axum::http::Uri;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
@@ -143,18 +143,19 @@ impl UnitFind {
         format!("{:08x}", xxh3_64(query.as_bytes()) as u32)
     }
 
+    /// The range to scan. An `own` index shows callers only their own rows, so their ID becomes the first `equal` value.
     pub(super) fn range(
         &self,
         (entity, item): (&EntityManifest, &Item),
         caller: Option<Uuid>,
     ) -> Result<Range, Failure> {
-        let field = |at: usize| match item.index.as_ref().map(|index| index.fields.get(at)) {
+        let field = |position_in_index: usize| match item.index.as_ref().map(|index| index.fields.get(position_in_index)) {
             None => ("id", FieldType::Text),
             Some(Some(field)) => (
                 field.path.as_str(),
                 entity.field_type(item.collection.as_deref(), &field.path),
             ),
-            // The plan rejects the surplus condition.
+            // There are more conditions than indexed fields, which `Find::plan` rejects later.
             Some(None) => ("", FieldType::Any),
         };
         let is_own = item.index.as_ref().is_some_and(|index| index.own);
@@ -162,7 +163,7 @@ impl UnitFind {
             .filter(|_| is_own)
             .map(|id| Operand::Unquoted(id.to_string()));
         let equal = own.iter().chain(self.equal.iter().flatten()).enumerate();
-        let equal = equal.map(|(at, operand)| operand.value(field(at)));
+        let equal = equal.map(|(position_in_index, operand)| operand.value(field(position_in_index)));
         let equal = equal.collect::<Result<Vec<_>, _>>()?;
         let next = field(equal.len());
         let after = self.after.as_deref().map(|cursor| {
@@ -174,8 +175,8 @@ impl UnitFind {
         });
         Ok(Range {
             equal,
-            lower: edge(self.from.as_ref(), self.above.as_ref(), next)?,
-            upper: edge(self.to.as_ref(), self.below.as_ref(), next)?,
+            lower: range_bound(self.from.as_ref(), self.above.as_ref(), next)?,
+            upper: range_bound(self.to.as_ref(), self.below.as_ref(), next)?,
             after: after.transpose()?,
             reverse: self.reverse == Some(true),
             limit: self.limit.unwrap_or(DEFAULT_LIMIT),
@@ -183,7 +184,7 @@ impl UnitFind {
     }
 }
 
-fn edge(
+fn range_bound(
     included: Option<&Operand>,
     excluded: Option<&Operand>,
     field: (&str, FieldType),
