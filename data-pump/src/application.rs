@@ -1,4 +1,7 @@
 //! The interface between the pump and the space that it writes. `no_apps` implements it for the platform alone.
+//!
+//! Here a *space* is the state machine that the partitions run: the platform, with or without applications. A *unit* is a module
+//! that users deploy into it.
 
 use std::fmt::Debug;
 use std::iter::Chain;
@@ -49,7 +52,7 @@ pub struct Schema {
 pub trait SqlApplication: Debug + Send + Sync {
     fn kind(&self) -> &'static dyn UnitKind;
 
-    /// The value of `cluster.apps` in the grids that run this space.
+    /// The setting `cluster.apps` in the grids that run this space.
     fn has_apps(&self) -> bool;
 
     fn schema(&self) -> &'static Schema;
@@ -65,6 +68,7 @@ pub trait SqlApplication: Debug + Send + Sync {
     /// Converts changes to rows. Splitting the changes over several calls must not affect the resulting tables.
     fn plan(&self, changes: &[LoggedChange<'_>]) -> Box<dyn Rows>;
 
+    /// Converts a partition's whole state to rows, for a database that cannot catch up from the log.
     fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill>;
 
     /// Reverts the tables to `state`, at `last_kept_index`. The later changes are already in `dead_letter_dropped`.
@@ -76,7 +80,7 @@ pub trait SqlApplication: Debug + Send + Sync {
         state: Box<dyn Partition>,
     ) -> BoxFuture<'a, sqlx::Result<()>>;
 
-    /// The entities that a state has archived, and that neither the database nor the directory of local copies has.
+    /// The entities that the state has moved out of memory, and that are neither in the database nor in the given directory of copies.
     fn lost_entities<'a>(
         &self,
         _: &'a mut PgConnection,
@@ -114,7 +118,7 @@ pub trait SqlApplication: Debug + Send + Sync {
     /// Decodes the body of a cross-partition message for an operator.
     fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>>;
 
-    /// A statement that deletes rows older than `$1` days, with that number.
+    /// A statement that deletes rows older than `$1` days, and the number of days to bind.
     fn retention(&self, _: &PumpSettings) -> Option<(&'static str, u32)> {
         None
     }

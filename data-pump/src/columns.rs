@@ -28,6 +28,7 @@ pub fn partition_number(partition: u32) -> i32 {
     i32::try_from(partition).unwrap_or(i32::MAX)
 }
 
+/// Converts a log index, or any other `u64`, to a `bigint`, saturating.
 pub fn log_index(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }

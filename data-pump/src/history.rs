@@ -125,7 +125,7 @@ impl EncodedChange {
 }
 
 impl StoredHistory {
-    /// The triple is the partition's checkpoint. The entity has no changes outside the log indexes `index_range`.
+    /// The tuple is from `pump_checkpoint`. The entity has no changes outside the log indexes `index_range`.
     pub fn new(
         connection: PgConnection,
         entity: Uuid,
@@ -185,7 +185,7 @@ impl StoredHistory {
         } else {
             ""
         };
-        // A row conflict's dead letter is only a note: its change is also in `changes`.
+        // Dead letters of row conflicts are skipped, because their changes are also in `changes`.
         let mut rows = sqlx::query_as::<_, EncodedChange>(AssertSqlSafe(format!(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
                  SELECT log_index, seq, at, payload::text AS payload FROM changes

@@ -1,4 +1,7 @@
 //! The [`SqlApplication`] of a grid without applications: changes, and the records of deployed units.
+//!
+//! A *unit* is a module that users deploy. Its *records* are its deployment and its stored values, as rows of the table
+//! `records`.
 
 use futures_util::future::BoxFuture;
 use grid_core::{Partition, Slot, codec};
@@ -73,9 +76,9 @@ impl SqlApplication for NoApps {
     }
 
     fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill> {
-        Box::new(UnitRecords {
+        Box::new(UnitRecordRefill {
             state,
-            has_begun: false,
+            has_listed_deployments: false,
             last_row: None,
             rows_done: 0,
         })
@@ -152,9 +155,10 @@ impl Rows for PlatformRows {
     }
 }
 
-struct UnitRecords {
+/// Converts a partition's state to batches of records. `last_row` is the key after which the next batch starts.
+struct UnitRecordRefill {
     state: Box<dyn Partition>,
-    has_begun: bool,
+    has_listed_deployments: bool,
     last_row: Option<(Uuid, String)>,
     rows_done: u64,
 }
@@ -163,7 +167,7 @@ fn units_of(state: &dyn Partition) -> &units::UnitsSpace {
     NoApps.units(state).expect("a state of the platform")
 }
 
-impl Refill for UnitRecords {
+impl Refill for UnitRecordRefill {
     fn total(&self) -> u64 {
         units_of(&*self.state).row_count()
     }
@@ -172,7 +176,7 @@ impl Refill for UnitRecords {
         let units = units_of(&*self.state);
         let version = log_index(self.state.applied_index());
         let mut rows = PlatformRows::default();
-        if !std::mem::replace(&mut self.has_begun, true) {
+        if !std::mem::replace(&mut self.has_listed_deployments, true) {
             let mut page = RecordPage::<Record>::without_unit_rows();
             for slot in (0..).map_while(Slot::new) {
                 units.records(slot, &mut page);

@@ -11,6 +11,8 @@
 //!
 //! Blocks use zstd's lowest level. Entries are small and half random (keys, IDs), so higher levels gain little and take CPU time
 //! from requests. Entries without changes are archived too, because the state hash covers them and log indexes must be preserved.
+//!
+//! *Sealed* means encrypted and authenticated. A *blank* entry has no payload, like a new Raft leader's first entry.
 
 use bytes::Bytes;
 use grid::LoggedEntry;

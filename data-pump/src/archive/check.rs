@@ -1,4 +1,6 @@
 //! Checks an archive without rebuilding any state: every part must exist, decrypt, and be unaltered.
+//!
+//! A *part* is one stored row: a block of log entries, or a chunk of a snapshot.
 
 use async_recursion::async_recursion;
 use grid_core::PartitionId;

@@ -1,4 +1,7 @@
 //! Replays the archive to find a consistent [`Cut`], or to list its torn messages: those that only one side has recorded.
+//!
+//! A *cut* is one log index per partition. A *tear* is the range of torn messages from one partition to another; the side that
+//! has recorded them is *ahead*. A partition's *floor* is the lowest index that the cut may move back to.
 
 use async_recursion::async_recursion;
 use bytes::Bytes;
@@ -24,7 +27,7 @@ pub struct TornMessage {
     pub kind: TearKind,
     pub sender: PartitionId,
     pub receiver: PartitionId,
-    /// The number among the sender's messages.
+    /// The sender's sequence number for this message.
     pub number: u64,
     /// When it was sent, in milliseconds since the Unix epoch.
     pub sent_at_ms: u64,
@@ -38,7 +41,7 @@ pub struct TornMessage {
 
 impl TornMessage {
     fn new(application: &dyn SqlApplication, tear: &Tear, sent: &SentMessage) -> Self {
-        // A body is the content of a `Named` value, without the length in front.
+        // Encoding the body's bytes adds the length prefix that `message_json` expects.
         let framed = codec::encode(&sent.letter.body).ok();
         Self {
             kind: tear.kind,
@@ -93,7 +96,7 @@ impl Observer for TornMessageLister {
                     .cloned()
                     .collect(),
                 TearKind::NeverSent if received > tear.after_number => {
-                    delivered(entry, tear.sender, received)
+                    messages_delivered_by(entry, tear.sender, received)
                 }
                 TearKind::NeverSent => continue,
             };
@@ -116,7 +119,7 @@ impl Observer for TornMessageLister {
 }
 
 /// An entry's messages from `sender`, up to the number `last`, in order.
-fn delivered(entry: Option<&Bytes>, sender: PartitionId, last: u64) -> Vec<SentMessage> {
+fn messages_delivered_by(entry: Option<&Bytes>, sender: PartitionId, last: u64) -> Vec<SentMessage> {
     let entry = entry.and_then(|bytes| Entry::decode(bytes).ok());
     let mut messages = Vec::new();
     for delivery in entry.into_iter().flat_map(|entry| entry.deliveries) {
@@ -179,7 +182,7 @@ impl ArchiveReader {
                     );
                     cut.replace(partition, earlier.await?.1);
                 }
-                Ok(_) | Err(ArchiveError::Gap { .. }) => cut.accept(&tear),
+                Ok(_) | Err(ArchiveError::Gap { .. }) => cut.keep_tear(&tear),
                 Err(error) => return Err(error),
             }
         }

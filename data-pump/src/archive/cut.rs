@@ -9,6 +9,9 @@
 //! Messages that are sent but not acknowledged are still queued, so the restored grid delivers them exactly once. An entry that
 //! breaks an inequality is in no consistent cut, because going back never raises a right-hand side. Undoing such entries until
 //! none is left therefore keeps as many entries as possible, in every partition at once.
+//!
+//! A *cut* is one log index per partition. It *tears* a message if it has the receipt without the sending, or the acknowledgement
+//! without the receipt.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -53,6 +56,7 @@ impl Counter {
     }
 }
 
+/// The log entry `index` changed `counter`, whose value was `before`.
 #[derive(Clone, Copy, Debug)]
 struct UndoStep {
     index: u64,
@@ -65,6 +69,7 @@ struct UndoStep {
 pub struct MessageHistory {
     partitions: u32,
     index: u64,
+    /// The counters' values after the entry `index`, in the order of `Counter::all`.
     values: Vec<u64>,
     /// `steps` is complete for the entries after this index.
     start_index: u64,
@@ -226,7 +231,7 @@ impl Cut {
     /// Undoes entries until the cut is consistent. Entries up to a partition's element of `floors` stay, with their tears.
     ///
     /// Stops early at a tear whose cause is older than the history, and returns it. The caller then uses [`Self::replace`] or
-    /// [`Self::accept`], and calls this again.
+    /// [`Self::keep_tear`], and calls this again.
     pub(super) fn shrink(&mut self, floors: &[u64]) -> Option<Tear> {
         let mut has_changed = true;
         while std::mem::take(&mut has_changed) {
@@ -241,7 +246,7 @@ impl Cut {
                     Some(cause) if cause > floors[partition.0 as usize] => {
                         history.rewind_to(cause - 1)
                     }
-                    Some(_) => self.accept(&tear),
+                    Some(_) => self.keep_tear(&tear),
                     None => return Some(tear),
                 }
                 has_changed = true;
@@ -254,7 +259,7 @@ impl Cut {
         self.histories[partition.0 as usize] = earlier;
     }
 
-    pub(super) fn accept(&mut self, tear: &Tear) {
+    pub(super) fn keep_tear(&mut self, tear: &Tear) {
         self.accepted.insert(tear.ahead());
     }
 }
@@ -279,7 +284,7 @@ mod tests {
     /// Entries, from index 1.
     type Log = Vec<Vec<Event>>;
 
-    /// Runs three partitions. Each step is an entry, whose actions name a kind of event and a peer.
+    /// Runs three partitions. Each step is an entry, whose actions are a kind (0 send, 1 receive, 2 acknowledge) and a peer.
     fn run(steps: Vec<(u32, Vec<(u8, u32)>)>) -> [Log; 3] {
         let (mut logs, mut sent) = (<[Log; 3]>::default(), [0; 3]);
         let mut past = Vec::new();

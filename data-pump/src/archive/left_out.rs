@@ -140,7 +140,7 @@ pub async fn drop_changes(
     kept: i64,
     (by, why): (&str, &str),
 ) -> Result<(), sqlx::Error> {
-    // A row conflict's dead letter is only a note: its change is also in `changes`.
+    // A change whose row conflicted with an existing one is in both tables, and must be inserted only once.
     sqlx::query(
         "WITH written AS (DELETE FROM changes WHERE partition = $1 AND log_index > $2 RETURNING *),
               waiting AS (DELETE FROM dead_letter WHERE partition = $1 AND log_index > $2 RETURNING *)

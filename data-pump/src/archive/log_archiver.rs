@@ -1,6 +1,6 @@
 //! Archives the log entries that a partition writer's transaction moves the checkpoint past.
 //!
-//! The entries are read from the node's own log, which is kept back to the replay base. The pump is behind that base only if the
+//! The entries are read from the node's own log, which is truncated only behind the pump. The log lacks them only if the
 //! database was reverted to an earlier state. The entries are then skipped, which leaves a gap in the archive, and the archiver
 //! stores a snapshot after the gap.
 

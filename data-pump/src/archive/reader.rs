@@ -1,6 +1,9 @@
 //! Reads the archive: its extent, its snapshots, and the blocks after them.
 //!
 //! Reading needs no running grid and writes nothing, so it is safe while pumps are running.
+//!
+//! The *extent* is the range of the log that is archived. A *block* is a row with consecutive log entries, and a *page* is the
+//! blocks of one query. A *base* is a snapshot that a replay starts from; it is stored in *chunks*.
 
 use std::sync::Arc;
 use std::time::Duration;

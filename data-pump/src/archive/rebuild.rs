@@ -36,7 +36,7 @@ pub struct RebuiltPartition {
     pub progress: Progress,
 }
 
-/// Follows the messages of a replay, on its blocking thread.
+/// Inspects the partition's queues of cross-partition messages during a replay. It runs on the blocking thread.
 pub(super) trait Observer: Send + 'static {
     /// Called after each entry. Also called without an entry before each page, so that it sees the initial state.
     fn applied(&mut self, index: u64, entry: Option<&Bytes>, queues: &MessageQueues);

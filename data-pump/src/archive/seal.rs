@@ -8,7 +8,7 @@
 //!   format u8 │ key ID │ grid ID │ salt │ AES-256-GCM( content ) │ tag
 //! ```
 //!
-//! The archive key is derived from the ticket key, because all nodes share that key and a restored grid needs it anyway.
+//! The archive key is derived from the secret that signs tickets, because all nodes share it and a restored grid needs it anyway.
 //!
 //! A part's key is used only once, so the nonce is always 0. Salts are random, and long enough never to repeat, even if entries
 //! are rewritten after a crash or a restored grid keeps the ticket key. The header and the part's position are authenticated as
@@ -63,13 +63,13 @@ impl ArchiveKey {
     /// Derives the archive key from a grid's ticket key, with HKDF-SHA256.
     #[must_use]
     pub fn of(ticket_key: &[u8; 32]) -> Self {
-        let short = "as long as a hash";
+        let length_is_valid = "as long as a hash";
         let root = Salt::new(HKDF_SHA256, &[]).extract(ticket_key);
-        let secret = Prk::from(root.expand(&[KEY_CONTEXT], HKDF_SHA256).expect(short));
+        let secret = Prk::from(root.expand(&[KEY_CONTEXT], HKDF_SHA256).expect(length_is_valid));
         let mut hash = [0; 32];
         let id = secret.expand(&[ID_CONTEXT], HKDF_SHA256);
-        id.and_then(|id| id.fill(&mut hash)).expect(short);
-        let id = KeyId::from_slice(&hash[..KEY_ID.len()]).expect(short);
+        id.and_then(|id| id.fill(&mut hash)).expect(length_is_valid);
+        let id = KeyId::from_slice(&hash[..KEY_ID.len()]).expect(length_is_valid);
         Self { secret, id }
     }
 
@@ -105,7 +105,7 @@ impl Seal {
     }
 
     /// Sets the previous keys, so that parts encrypted with them can be decrypted too.
-    pub(crate) fn after(self, earlier: Vec<ArchiveKey>) -> Self {
+    pub(crate) fn with_earlier_keys(self, earlier: Vec<ArchiveKey>) -> Self {
         Self { earlier, ..self }
     }
 
@@ -219,7 +219,7 @@ mod tests {
         let sealed = old.seal(b"here", &[b"a bid"]).expect("random bytes");
         let missing_key = Err(SealError::OtherKey(old.key.id));
         assert_eq!(new.open(b"here", &sealed), missing_key);
-        let new = new.after(vec![old.key]);
+        let new = new.with_earlier_keys(vec![old.key]);
         assert_eq!(new.open(b"here", &sealed), Ok(b"a bid".to_vec()));
     }
 

@@ -47,6 +47,7 @@ read_by_name! {
         last_index: Option<i64>,
         entry_bytes: i64,
         blocks: i64,
+        /// The `base_` fields describe the newest snapshot: its index, the two totals when it was stored, and its number of chunks.
         base_index: Option<i64>,
         base_entry_bytes: Option<i64>,
         base_blocks: Option<i64>,

@@ -48,7 +48,7 @@ pub enum TakeOver {
 }
 
 impl ArchiveReader {
-    /// See [`crate::SqlApplication::lost_entities`].
+    /// The entities that `state` has moved out of memory, and that are neither in the database nor in the directory `copies`.
     pub async fn lost_entities(
         &mut self,
         state: &dyn Partition,

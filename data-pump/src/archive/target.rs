@@ -41,7 +41,8 @@ impl Target {
     pub(crate) const END: Self = Self::entry(u64::MAX);
 }
 
-/// Returns the IDs of the keys that a rebuild up to `target` needs. Reads only the header of each part.
+/// Returns the IDs of the keys that a rebuild up to `target` needs. Reads only the first 9 bytes of each block and snapshot
+/// chunk: the format, which is 2 if encrypted, and the key ID.
 pub(crate) async fn keys_used(
     connection: &mut PgConnection,
     partition: PartitionId,

@@ -2,6 +2,8 @@
 //!
 //! A cut names a log index, up to which changes may be missing. Blocks are deleted up to the last signed root that ends at or
 //! before that index. That root is kept, because verification resumes from its chain hash.
+//!
+//! A *block* holds the hashes of one transaction's changes. A *root* is a signed Merkle root over a range of blocks.
 
 use sqlx::PgConnection;
 use uuid::Uuid;

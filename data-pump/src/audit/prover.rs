@@ -1,4 +1,7 @@
 //! Builds inclusion proofs from the rows, blocks and roots in the database.
+//!
+//! A proof is the Merkle path from one change to a signed *root*. A root covers a range of *blocks*, each of which holds the leaf
+//! hashes of one transaction's changes.
 
 use std::collections::BTreeMap;
 

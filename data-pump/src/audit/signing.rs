@@ -3,6 +3,8 @@
 //! The signer reads the blocks back from the database, and their chain must end at the head that the pump holds in memory. Blocks
 //! that were edited between writing and signing are therefore reported instead of signed. A deposed leader may sign concurrently
 //! with its successor; the first root written with a given number wins.
+//!
+//! A *block* holds the hashes (*leaves*) of one transaction's changes. The *head* is the end of the blocks' hash chain.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

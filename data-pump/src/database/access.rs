@@ -1,4 +1,6 @@
 //! Reasons why a running database cannot be used. Each has its own remedy, and starting a server fixes none of them.
+//!
+//! The *address* is the database's connection URL.
 
 use std::fmt;
 use std::io;

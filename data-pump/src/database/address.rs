@@ -31,7 +31,7 @@ const POOLER_ROUNDS: usize = 3;
 const SESSION_SETUP: &str = "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 10; \
      SET tcp_keepalives_count = 3; SET tcp_user_timeout = 60000; SHOW transaction_read_only";
 /// Returns a session identifier that is unique over time and across servers.
-const SESSION_NAME: &str =
+const SESSION_ID_QUERY: &str =
     "SELECT pid || ' ' || backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()";
 
 /// URL parameters that name a CA file. The environment variable [`CA_VARIABLE`] does the same.
@@ -126,9 +126,9 @@ impl Address {
         };
         let is_shared = async {
             for _ in 0..POOLER_ROUNDS {
-                let first = session_name(connection).await?;
-                let second = session_name(connection).await?;
-                let others = session_name(&mut other).await?;
+                let first = session_id(connection).await?;
+                let second = session_id(connection).await?;
+                let others = session_id(&mut other).await?;
                 if first != second || second == others {
                     return Ok(true);
                 }
@@ -148,9 +148,9 @@ impl Address {
     }
 }
 
-async fn session_name(connection: &mut PgConnection) -> Result<String, sqlx::Error> {
+async fn session_id(connection: &mut PgConnection) -> Result<String, sqlx::Error> {
     // Avoid a prepared statement: behind a pooler it would leak to other clients.
-    let row = sqlx::raw_sql(SESSION_NAME).fetch_one(connection).await?;
+    let row = sqlx::raw_sql(SESSION_ID_QUERY).fetch_one(connection).await?;
     row.try_get(0)
 }
 

@@ -1,4 +1,4 @@
-//! Creates and starts a private PostgreSQL cluster.
+//! Creates and starts a private PostgreSQL cluster: one server with its data directory, which this process owns.
 //!
 //! ```text
 //!   data_dir/postgres/data           the cluster; initdb creates it under a temporary name

@@ -1,5 +1,7 @@
 //! Access to a private server from outside its supervisor: its process ID, and its socket, which can be hidden temporarily. Used
 //! to measure the grid while its database is unreachable or killed.
+//!
+//! A *private* server is a PostgreSQL server that Spacegrid itself starts, in its data directory.
 
 use std::fs;
 use std::path::{Path, PathBuf};

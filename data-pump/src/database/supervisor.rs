@@ -1,4 +1,4 @@
-//! The thread that starts a private server, restarts it when it dies, and stops it.
+//! The thread that starts Spacegrid's own (private) PostgreSQL server, restarts it when it dies, and stops it.
 //!
 //! The server is signalled when the *thread* that started it ends, so this thread lives exactly as long as the server is needed.
 //! It is a dedicated OS thread, because the async runtime may end its own threads.
@@ -31,8 +31,7 @@ const READY_PAUSE: Duration = Duration::from_millis(10);
 const STOP_WAIT: Duration = Duration::from_secs(30);
 /// How long an immediate stop may take before the server is killed.
 const QUIT_WAIT: Duration = Duration::from_secs(5);
-/// Poll interval for a running server.
-const WATCH_PAUSE: Duration = Duration::from_millis(200);
+const LIVENESS_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Delay before restarting a server that died.
 const RESTART_PAUSE: Duration = Duration::from_millis(300);
 /// Starting is retried, because the child processes of a killed server may take a moment to exit.
@@ -74,7 +73,7 @@ impl Supervisor {
                 Ok(child) => {
                     // The caller waits for exactly this message.
                     let _ = ready.send(Ok(()));
-                    watch(&spec, child, &stopped)
+                    supervise(&spec, child, &stopped)
                 }
                 Err(error) => {
                     let _ = ready.send(Err(error));
@@ -134,7 +133,7 @@ fn start_with_retries(spec: &ServerSpec) -> Result<Child, DatabaseError> {
 }
 
 fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
-    let stale = recorded_pid(&spec.data);
+    let previous_pid = recorded_pid(&spec.data);
     let log = open_log(&spec.log)?;
     let log_start = log.metadata().map_or(0, |metadata| metadata.len());
     let errors = log
@@ -158,7 +157,7 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
         .map_err(DatabaseError::io(format!("run {}", spec.program.display())))?;
     let deadline = Instant::now() + READY_WAIT;
     loop {
-        if is_ready(&spec.data, child.id(), stale) {
+        if is_ready(&spec.data, child.id(), previous_pid) {
             return Ok(child);
         }
         if let Ok(Some(status)) = child.try_wait() {
@@ -179,11 +178,11 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
 }
 
 /// Restarts the server whenever it dies, until a stop is requested.
-fn watch(spec: &ServerSpec, mut child: Child, stopped: &Receiver<()>) -> Result<(), DatabaseError> {
+fn supervise(spec: &ServerSpec, mut child: Child, stopped: &Receiver<()>) -> Result<(), DatabaseError> {
     let mut sessions = Sessions::default();
     let mut writeback = Writeback::default();
     loop {
-        match stopped.recv_timeout(WATCH_PAUSE) {
+        match stopped.recv_timeout(LIVENESS_POLL_INTERVAL) {
             Err(RecvTimeoutError::Timeout) => {}
             Ok(()) | Err(RecvTimeoutError::Disconnected) => return stop(spec, &mut child),
         }
@@ -290,13 +289,13 @@ pub(super) fn recorded_pid(data: &Path) -> Option<i32> {
 }
 
 /// Whether the newly started server reports `ready` on line 8 of `postmaster.pid`.
-fn is_ready(data: &Path, started: u32, stale: Option<i32>) -> bool {
+fn is_ready(data: &Path, child_pid: u32, previous_pid: Option<i32>) -> bool {
     let Ok(record) = fs::read_to_string(data.join("postmaster.pid")) else {
         return false;
     };
     let mut lines = record.lines();
     let pid: Option<i32> = lines.next().and_then(|line| line.trim().parse().ok());
-    let is_ours = pid.is_some_and(|pid| pid.unsigned_abs() == started) || pid != stale;
+    let is_ours = pid.is_some_and(|pid| pid.unsigned_abs() == child_pid) || pid != previous_pid;
     is_ours && lines.nth(6).is_some_and(|line| line.trim() == "ready")
 }
 

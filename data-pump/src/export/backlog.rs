@@ -1,4 +1,5 @@
-//! Reads events that have left the log from the database: from `changes`, and from the dead letters, which `changes` lacks.
+//! The exporter's fallback source: reads change events from the database once the log is truncated past them. They are in
+//! `changes`, or in the dead-letter tables with the reason `rejected` or `behind` (blocked by an earlier rejected change).
 //!
 //! A node reads one page at a time, over a connection of its own that it closes afterwards. The pump's connections stay free.
 
@@ -34,7 +35,7 @@ const EXTENT: &str = "SELECT c.applied_index, greatest(c.filled_index, cut.last_
      FROM pump_checkpoint c LEFT JOIN audit_cut cut USING (partition)
      WHERE c.partition = $1 AND c.grid_id = $2";
 
-/// A row conflict's dead letter is only a note: its change is also in `changes`.
+/// Selects one page of changes. It skips dead letters of row conflicts, whose changes are also in `changes`.
 const PAGE: &str = "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
          (SELECT log_index, seq, at, payload::text AS payload FROM changes
           WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4

@@ -1,4 +1,4 @@
-//! A node's connection to the broker, and the two streams: one for events, one for checkpoints.
+//! A node's connection to the NATS JetStream broker, and the two streams: one for events, one for checkpoints.
 //!
 //! A connection that fails is dropped with all its buffered messages. The next one reads the credentials and checks the streams
 //! again.
@@ -27,7 +27,9 @@ const CREATED_STREAM_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// How several events share a round trip: see [`super::publisher`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pipelining {
+    /// Each event names its predecessor's ID, and is stored only directly after it.
     Chain,
+    /// The broker stores all events of a burst, or none.
     AtomicBatch,
     Off,
 }
@@ -48,14 +50,14 @@ impl Connection {
     #[async_recursion]
     async fn open(settings: &ExportSettings, last_replicas: usize) -> Result<Self, ExportError> {
         let client = connect(settings).await?;
-        // The batches of 2.12.0 allow no message IDs.
+        // The atomic batches of NATS 2.12.0 allow no message IDs.
         let has_batches = client.is_server_compatible(2, 12, 1);
         let jetstream = ContextBuilder::new()
             .timeout(BROKER_TIMEOUT)
             .max_ack_inflight(BURST_MAX * PARTITIONS_MAX as usize)
             .build(client);
         let name = format!("{}_CHECKPOINTS", settings.stream);
-        // The checkpoints outlive a deleted stream, and were created with its replicas.
+        // If the stream of events was deleted, the checkpoint stream still shows how many replicas it had.
         let checkpoint_stream = stream::find(&jetstream, &name).await?;
         let inherited =
             last_replicas.max(checkpoint_stream.map_or(1, |info| info.config.num_replicas));

@@ -1,8 +1,8 @@
-//! Where a partition's export resumes.
+//! Finds and stores the log position from which a partition's export to NATS JetStream resumes.
 //!
 //! The partition's last message in the stream is the exact position. A checkpoint in a second stream adds what that message cannot
 //! give: the position after retention has deleted the message, and the progress over entries without exported events. It also
-//! shows that the stream was lost, which starts a [`Refill`].
+//! shows that the stream was lost, which starts a [`Refill`]: the events are published again from the beginning.
 
 use async_nats::header::NATS_MESSAGE_ID;
 use async_nats::jetstream::message::{PublishMessage, StreamMessage};
@@ -84,7 +84,7 @@ impl Checkpoint {
     /// Whether the stream has lost the partition's last message, other than by retention or a purge. This goes by sequences,
     /// because some NATS releases change a stream's creation time when they recover it.
     #[async_recursion]
-    pub(super) async fn is_lost(&self, events: &Stream) -> Result<bool, ExportError> {
+    pub(super) async fn has_lost_events(&self, events: &Stream) -> Result<bool, ExportError> {
         let state = events.state().await?;
         // An older build's checkpoint shows only that the stream has had a message.
         let Some(sequence) = self.last_sequence.or(self.last_event.map(|_| 1)) else {
@@ -144,13 +144,13 @@ pub(super) struct CheckpointStore {
 }
 
 impl CheckpointStore {
-    /// Finds the position to resume from. `remembered` is this node's own progress, which may be newer than the stored checkpoint.
+    /// Finds the position to resume from. `in_memory` is this node's own progress, which may be newer than the stored checkpoint.
     #[async_recursion]
     pub(super) async fn open(
         shared: &Shared,
         connection: &Connection,
         partition: PartitionId,
-        remembered: Option<Checkpoint>,
+        in_memory: Option<Checkpoint>,
     ) -> Result<(Self, Checkpoint), ExportError> {
         let (grid_id, prefix) = (shared.encoder.grid_id, &shared.encoder.subject_prefix);
         let stream = &connection.checkpoints.config.name;
@@ -167,7 +167,7 @@ impl CheckpointStore {
         let last = last.as_ref().map(event_id).transpose()?;
 
         let mut checkpoint = match (stored, last) {
-            (Some(stored), _) => remembered
+            (Some(stored), _) => in_memory
                 .filter(|own| own.grid_id == stored.grid_id && own.position > stored.position)
                 .filter(|own| own.refill == stored.refill)
                 .unwrap_or(stored),
@@ -175,9 +175,9 @@ impl CheckpointStore {
             (None, None) => Checkpoint::at(grid_id, Cursor::after_entry(partition, 0)),
         };
         // Only this node's memory shows that both streams were lost.
-        let last_known = stored.map_or(remembered, |_| Some(checkpoint));
-        let is_lost = match (last, last_known) {
-            (None, Some(last_known)) => last_known.is_lost(&connection.events).await?,
+        let last_known = stored.map_or(in_memory, |_| Some(checkpoint));
+        let has_lost_events = match (last, last_known) {
+            (None, Some(last_known)) => last_known.has_lost_events(&connection.events).await?,
             _ => false,
         };
         if let Some(last) = last {
@@ -204,7 +204,7 @@ impl CheckpointStore {
                 ..Checkpoint::at(grid_id, checkpoint.position.min(restored))
             };
         }
-        if is_lost {
+        if has_lost_events {
             let max_age_ms = connection.events.config.max_age_ns / 1_000_000;
             checkpoint = checkpoint.refilling(wall_clock_ms(), max_age_ms);
             metrics::counter!("pump_export_refills_total", "partition" => partition.to_string())

@@ -1,6 +1,6 @@
 //! Turns change events into CloudEvents 1.0, in the structured mode of the NATS binding.
 //!
-//! An entity's ID is a user's text, so it appears only in the JSON body. Subjects and headers consist of checked names and numbers.
+//! Users choose entity IDs, so these appear only in the JSON body. NATS subjects and headers have only validated names and numbers.
 
 use std::fmt;
 
@@ -120,8 +120,8 @@ impl Encoder {
             if event.audience != Audience::Exported || !self.selection.has(&name) {
                 return Ok(None);
             }
-            let address = of.to_string().replace(is_noncharacter, "\u{FFFD}");
-            let message = self.message(position, &name, Some((&address, of.key)), &event.data);
+            let entity_path = of.to_string().replace(is_noncharacter, "\u{FFFD}");
+            let message = self.message(position, &name, Some((&entity_path, of.key)), &event.data);
             return message.map(Some);
         }
         if let Some(units::Change::Space(change)) = change.as_unit_change() {
@@ -168,6 +168,7 @@ impl Encoder {
         self.message((cursor, now), GAP_TYPE, None, gap)
     }
 
+    /// `entity` is the CloudEvent's `subject` and `partitionkey`.
     fn message(
         &self,
         (cursor, at): (Cursor, Timestamp),

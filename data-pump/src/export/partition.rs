@@ -1,6 +1,9 @@
 //! The task that exports one partition while this node leads it.
 //!
 //! Every failure ends the session and discards its buffered events. The next session asks the broker where to resume.
+//!
+//! A *gap* is a range of entries that neither the log nor the database still has. A *refill* publishes events again after the
+//! NATS stream has lost them. A cursor whose `seq` is `u32::MAX` is at the end of its entry.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -133,7 +136,7 @@ impl PartitionExporter {
             store,
             checkpoint,
             save_at: Instant::now(),
-            source: ExportState::Running,
+            publishing_state: ExportState::Running,
             is_new: checkpoint.is_new(),
         };
         self.progress.send_modify(|progress| {
@@ -159,7 +162,7 @@ impl PartitionExporter {
             connection.checkpoints.state().await?;
             let checkpoint = self.progress.borrow().checkpoint;
             if let Some(checkpoint) = checkpoint
-                && checkpoint.is_lost(&connection.events).await?
+                && checkpoint.has_lost_events(&connection.events).await?
             {
                 return Err(ExportError::Conflict);
             }
@@ -176,7 +179,7 @@ struct Session<'a> {
     checkpoint: Checkpoint,
     save_at: Instant,
     /// The state to report while events are published.
-    source: ExportState,
+    publishing_state: ExportState,
     /// A new export starts with the oldest stored event, so earlier events are no gap.
     is_new: bool,
 }
@@ -194,7 +197,7 @@ impl Session<'_> {
     async fn follow_feed(&mut self) -> Result<(), ExportError> {
         let (client, partition) = (&self.exporter.shared.client, self.exporter.partition);
         let position = self.checkpoint.position;
-        self.source = ExportState::Running;
+        self.publishing_state = ExportState::Running;
         let applied = Cursor::after_entry(partition, client.applied_index(partition).unwrap_or(0));
         if position == applied {
             self.advance(position).await?;
@@ -250,7 +253,7 @@ impl Session<'_> {
     async fn catch_up(&mut self) -> Result<(), ExportError> {
         let (shared, partition) = (&self.exporter.shared, self.exporter.partition);
         let from = self.checkpoint.position;
-        self.source = ExportState::CatchingUp;
+        self.publishing_state = ExportState::CatchingUp;
         while let Some(page) = (shared.backlog)
             .page(&shared.encoder, &self.checkpoint)
             .await?
@@ -342,7 +345,7 @@ impl Session<'_> {
     /// Records that every selected event up to `position` is in the stream.
     async fn advance(&mut self, position: Cursor) -> Result<(), ExportError> {
         self.checkpoint.position = position.max(self.checkpoint.position);
-        self.exporter.set_state(self.source);
+        self.exporter.set_state(self.publishing_state);
         match &self.connection.too_few_replicas {
             Some(problem) => self.exporter.job.failed(problem),
             None => self.exporter.job.succeeded(),

@@ -66,6 +66,7 @@ pub(super) struct Publisher {
     connection: Arc<Connection>,
     /// The stream sequence of the last published message on each subject.
     last_sequences: BTreeMap<String, u64>,
+    /// The size limit of the next burst. It doubles after a complete burst, and is otherwise twice the number of events stored.
     burst: usize,
 }
 
@@ -221,7 +222,7 @@ impl Publisher {
         let events = &self.connection.events;
         let last = events.last_message(&next.subject).await?;
         // If the stream was replaced, it would accept the event, which would then hide the loss of all earlier ones.
-        if checkpoint.is_lost(events).await? {
+        if checkpoint.has_lost_events(events).await? {
             return Err(ExportError::Conflict);
         }
         let Some(last) = last else {

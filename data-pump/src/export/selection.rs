@@ -1,4 +1,7 @@
 //! The setting `export.events`: which event types are exported.
+//!
+//! A *choice* is one element of the setting: an event type, or a prefix that ends in `.*`. Deployed modules emit
+//! `unit.UNIT.TYPE.EVENT`, and key-value spaces `space.SPACE.REASON`.
 
 use processing_unit::units::check_name;
 use processing_unit::units::spaces::Reason;

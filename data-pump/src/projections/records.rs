@@ -1,4 +1,5 @@
-//! The table `records`, which holds the current state of domains as JSON.
+//! The table `records`, which holds the current state of entities as JSON. A row's key is its kind, its entity and a `part` within
+//! that entity. Its `version` is the log index of its last change.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The planned rows of one transaction, which only their application can write.
+//! The interface through which the pump writes an application's rows without knowing its tables, and the results of a write.
 
 use futures_util::future::BoxFuture;
 use sqlx::PgConnection;
@@ -22,7 +22,7 @@ pub trait Rows: Send + Sync {
     ) -> BoxFuture<'a, sqlx::Result<BatchOutcome>>;
 }
 
-/// Converts a partition's state to rows, for a refill.
+/// Converts a partition's state to rows, to refill a database that cannot catch up from the log.
 pub trait Refill: Send {
     /// The final value of [`RefillBatch::rows_done`].
     fn total(&self) -> u64;
@@ -33,7 +33,7 @@ pub trait Refill: Send {
 
 pub struct RefillBatch {
     pub rows: Box<dyn Rows>,
-    /// Statements that then remove the stale rows of these entities, `$1`. `$2` is the state's log index.
+    /// Statements that remove stale rows after the write, each with the entity IDs to bind as `$1`. `$2` is the state's log index.
     pub cleanups: Vec<(&'static str, Vec<Uuid>)>,
     pub rows_done: u64,
 }

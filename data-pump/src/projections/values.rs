@@ -1,4 +1,4 @@
-//! The input of the planners, and conversions of its values to the types of SQL columns.
+//! Change events with their log positions, and conversions of their values to the types of SQL columns.
 
 use std::borrow::Cow;
 
@@ -48,7 +48,7 @@ pub fn millis(time: Timestamp) -> Millis {
     Millis::try_from(time.as_millis()).map_or(TIME_MAX, |millis| millis.min(TIME_MAX))
 }
 
-/// Only for numbers that the grid counts itself, whose limits are far below 2^31. A number
+/// Converts to an SQL `integer`, saturating. Use it only for numbers that the grid counts itself, whose limits are far below 2^31. A number
 /// that a client chooses needs a column that holds its whole type, and `into()`.
 #[inline]
 pub fn int(number: u32) -> i32 {

@@ -3,6 +3,8 @@
 //! Single changes and short bursts wait only briefly. A partition that stays busy is written once a period. Its transactions then
 //! share their fixed cost among more rows, and a seat that is held and released within the period needs no update. Each partition
 //! has its own phase within the period, so that their transactions do not take all CPUs at the same moment.
+//!
+//! The *period* is a multiple of `pump.flush_interval_ms`, and a *phase* is an offset within it.
 
 use std::time::{Duration, Instant};
 
@@ -69,7 +71,7 @@ impl Batching {
         (self.closed_at, self.next_at) = (now, now);
         if self.busy_for >= BUSY_AFTER {
             let until_phase_ms = self.period_ms - (wall_clock_ms + self.phase_ms) % self.period_ms;
-            // A writer reaches its phase in steps, without a small batch.
+            // Waiting at least 3/4 of a period avoids a small batch. Reaching the phase may then take several periods.
             self.next_at += Duration::from_millis(until_phase_ms.max(self.period_ms * 3 / 4));
         }
     }

@@ -3,6 +3,8 @@
 //! A write detects a moved checkpoint. An idle writer, however, would not notice a restore from backup until the next change,
 //! possibly days later, and a busy writer would not notice a refill request. The writer therefore polls, and reopens if the
 //! checkpoint's row has changed.
+//!
+//! The *checkpoint* is the last log index written. A *refill* rewrites the tables from the grid's memory.
 
 use std::time::Duration;
 

@@ -3,7 +3,8 @@
 //! An entity's changes are written in order or not at all: once one is dead-lettered, all later ones are too. Dead-lettering is
 //! part of the writer's transaction, so it commits with the checkpoint.
 //!
-//! Invariants: a change is either in `changes` or dead-lettered (or was dropped), never both. The checkpoint's `parked` column
+//! Invariants: a change is either in `changes` or dead-lettered (or was dropped). It is in both tables only after a row conflict,
+//! where one of its rows contradicts an existing one and the rest is written. The checkpoint's `parked` column
 //! equals the partition's row count in `dead_letter`. That count never exceeds the limit.
 
 use std::collections::BTreeSet;
@@ -20,7 +21,7 @@ use crate::projections::values::LoggedChange;
 
 /// Why a change is dead-lettered.
 pub(super) struct DeadLetterCause<'a> {
-    /// `rejected`, `behind` or the reason of a row conflict; see the table's SQL comment.
+    /// `rejected` by the database, `behind` an earlier dead letter of its entity, or the reason why one of its rows conflicts.
     pub(super) reason: &'static str,
     /// The database's error code, if any.
     pub(super) sqlstate: Option<&'a str>,

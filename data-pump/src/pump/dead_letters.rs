@@ -3,6 +3,9 @@
 //! A retry or drop first locks the partition's checkpoint row, as each pump write does. The partition's pump waits meanwhile, so
 //! no new change of the entity can overtake the dead-lettered ones. A retry writes an entity's changes in log order, and stops at
 //! the first one that is rejected again.
+//!
+//! A dead letter's `reason` is `rejected` if the database rejected the change, and `behind` if an earlier change of its entity
+//! blocks it. Other reasons record a conflict between rows, and are not retried. SQL columns say `parked` for dead-lettered.
 
 use std::fmt;
 use std::str::FromStr;
@@ -388,7 +391,7 @@ async fn write(
     .bind(seqs)
     .execute(&mut *attempt)
     .await?;
-    // A unit may have deleted a record within a gap, which leaves no later change to retry. The refill has the newer state.
+    // A refill from memory skipped the changes up to `gap_end`. Retrying an older write could restore a record deleted in that gap.
     let gap_end: Option<i64> =
         sqlx::query_scalar("SELECT filled_index FROM pump_checkpoint WHERE partition = $1")
             .bind(partition)

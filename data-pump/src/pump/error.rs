@@ -1,4 +1,6 @@
 //! The reasons why a partition writer's session ends: write errors, other failures, and normal endings.
+//!
+//! A session lasts from *opening* the partition, which claims and reads its checkpoint, until the writer must open it again.
 
 use std::time::Duration;
 

@@ -27,7 +27,7 @@ pub const DATABASE_FINDINGS: &[&str] = &[
 pub const DATABASE_REMEDY: &str = "fix the cause in PostgreSQL: the usual ones are a missing privilege, an altered table, a long \
      transaction's lock (`pg_stat_activity`) or a full disk. The job resumes automatically";
 
-/// The grace period of maintenance, which can wait while the writers keep all connections busy.
+/// How long a maintenance job may fail before it is reported. It is long, because the writers may keep all connections busy.
 pub const MAINTENANCE_GRACE: Duration = Duration::from_secs(300);
 /// The timeout of one run of maintenance, which may handle a partition's whole state.
 pub const MAINTENANCE_TIMEOUT: Duration = Duration::from_secs(3_600);

@@ -170,7 +170,7 @@ impl Pump {
             shares_machine: options.shares_machine,
             backlog: Arc::default(),
             drained: Default::default(),
-            seal: Seal::new(options.archive_key, options.grid_id).after(earlier_keys),
+            seal: Seal::new(options.archive_key, options.grid_id).with_earlier_keys(earlier_keys),
             application: options.application,
             settings: options.settings,
             audit_key: options.audit_key,
@@ -181,21 +181,21 @@ impl Pump {
         });
         let jobs = options.client.jobs().clone();
         let context = || Arc::clone(&shared);
-        let (mut all, mut receivers, mut writer_jobs) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut job_tasks, mut receivers, mut writer_jobs) = (Vec::new(), Vec::new(), Vec::new());
         for partition in layout.iter() {
             let (status, receiver) = watch::channel(WriterStatus::new(partition));
             receivers.push(receiver);
             let job = jobs.register_for(&partition_writer::JOB, format!("partition {partition}"));
-            all.push(
+            job_tasks.push(
                 job.run(PartitionWriter::new(context(), partition, status, job.clone()).run()),
             );
             writer_jobs.push(job);
         }
         let tasks = options
             .start_tasks
-            .map(|start| start(context(), options.copies_directory, &mut all));
+            .map(|start| start(context(), options.copies_directory, &mut job_tasks));
         let uploads = options.client.deposits();
-        all.extend([
+        job_tasks.extend([
             jobs.run(&months::JOB, |job| months::run(context(), job)),
             jobs.run(&view_keeper::JOB, |job| view_keeper::run(context(), job)),
             jobs.run(&GATEWAY_UPLOADS_JOB, |_| {
@@ -223,7 +223,7 @@ impl Pump {
             statuses,
             thread,
         };
-        all.into_iter().for_each(|task| pump.start_job(task));
+        job_tasks.into_iter().for_each(|task| pump.start_job(task));
         Ok(pump)
     }
 

@@ -86,18 +86,18 @@ impl Drop for WriterBacklog {
 /// The measurements after a transaction that determine the next rest.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PacingInput {
-    pub(super) waits: Latencies,
+    pub(super) latencies: Latencies,
     /// The transaction's duration.
     pub(super) took: Duration,
     /// The number of the node's writers with pending changes.
     pub(super) writers: usize,
     /// The age of the oldest unwritten change.
-    pub(super) behind: Duration,
+    pub(super) lag: Duration,
 }
 
 /// Whether this lag counts as a backlog.
-fn is_backlog(behind: Duration) -> bool {
-    (BACKLOG_MIN..BACKLOG_MAX).contains(&behind)
+fn is_backlog(lag: Duration) -> bool {
+    (BACKLOG_MIN..BACKLOG_MAX).contains(&lag)
 }
 
 /// The latencies that clients currently see.
@@ -114,13 +114,13 @@ impl Latencies {
         self.entries >= ACTIVE_COMMIT_DELAY || self.commands >= ACTIVE_COMMAND_DELAY
     }
 
-    pub(super) fn should_throttle(self, behind: Duration) -> bool {
-        is_backlog(behind) && self.indicate_active_clients()
+    pub(super) fn should_throttle(self, lag: Duration) -> bool {
+        is_backlog(lag) && self.indicate_active_clients()
     }
 
     /// The most changes per transaction for a writer with this lag. `usual` is the limit without throttling.
-    pub(super) fn transaction_changes(self, behind: Duration, usual: usize) -> usize {
-        match self.should_throttle(behind) {
+    pub(super) fn transaction_changes(self, lag: Duration, usual: usize) -> usize {
+        match self.should_throttle(lag) {
             true => usual.min(BACKLOG_CHANGES_MAX),
             false => usual,
         }
@@ -130,13 +130,13 @@ impl Latencies {
 impl PacingInput {
     /// How long to rest now; zero for no rest.
     pub(super) fn rest(&self) -> Duration {
-        if !self.waits.should_throttle(self.behind) {
+        if !self.latencies.should_throttle(self.lag) {
             return Duration::ZERO;
         }
         let writers = u32::try_from(self.writers.max(1)).unwrap_or(u32::MAX);
         let for_each_writer = self.took.saturating_mul(writers);
-        let left = 1.0 - self.behind.div_duration_f64(BACKLOG_MAX);
-        for_each_writer.mul_f64(f64::from(BACKLOG_REST_FACTOR) * left)
+        let remaining_fraction = 1.0 - self.lag.div_duration_f64(BACKLOG_MAX);
+        for_each_writer.mul_f64(f64::from(BACKLOG_REST_FACTOR) * remaining_fraction)
     }
 }
 
@@ -170,10 +170,10 @@ mod tests {
     #[test]
     fn a_larger_backlog_is_written_faster_while_clients_are_active() {
         let with_backlog = |behind_s, entries| PacingInput {
-            waits: entries_take(entries),
+            latencies: entries_take(entries),
             took: Duration::from_millis(50),
             writers: 3,
-            behind: Duration::from_secs(behind_s),
+            lag: Duration::from_secs(behind_s),
         };
         let rests = |entries_ms| {
             [14, 15, 300, 599, 600].map(|s| with_backlog(s, entries_ms).rest().as_millis())

@@ -9,6 +9,9 @@
 //! Every failure takes the same recovery path: the writer discards uncommitted changes, reopens, and reads them again from the
 //! feed. A writer reads ahead only while it collects a batch, writes or rests (`pacing` bounds the total that writers buffer). A
 //! database outage therefore does not affect clients.
+//!
+//! A *session* lasts from one open to the next. The *checkpoint* is the last log index in the database. A *rest* is a pause that
+//! leaves the CPU to clients. A *refill* rewrites the tables from memory. A *root* is a signed hash of the audit trail.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -46,7 +49,7 @@ use crate::schema::SchemaError;
 const IDLE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a writer waits for the schema before it reports the wait in its status.
 const SCHEMA_REPORT_AFTER: Duration = Duration::from_secs(5);
-/// With this much unwritten log, a busy partition does not wait for its period. Large values would need too much memory.
+/// With this much unwritten log, a busy partition ends its batch early, because large changes would need too much memory.
 const LONG_BATCH_BYTES_MAX: u64 = 4 << 20;
 /// How often a resting writer checks whether clients are still active.
 const REST_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -110,16 +113,16 @@ impl PartitionWriter {
     pub(super) async fn run(mut self) {
         let Ok(mut leadership) = self.shared.client.leadership(self.partition) else {
             let text = "the grid has no such partition";
-            self.fail(text, true, WriterErrorKind::Passing, None);
+            self.set_error_status(text, true, WriterErrorKind::Passing, None);
             return;
         };
         let mut stop = self.shared.stop.clone();
         let settings = &self.shared.settings;
         let mut backoff = Backoff::new(settings.retry_min_ms, settings.retry_max_ms);
         loop {
-            // Also resign after a session that ended with an error, as it does when a new leader first writes.
+            // Also reset after a session that ended with an error, as it does when a new leader first writes.
             if !leadership.borrow().is_local {
-                self.resign();
+                self.reset_after_step_down();
             }
             let term = tokio::select! {
                 _ = stop.wait_for(|stop| *stop) => return,
@@ -136,7 +139,7 @@ impl PartitionWriter {
             match outcome {
                 Ok(SessionEnd::Stopped) => return,
                 Ok(SessionEnd::NotLeader) => {
-                    self.resign();
+                    self.reset_after_step_down();
                     backoff.reset();
                     continue;
                 }
@@ -153,7 +156,7 @@ impl PartitionWriter {
                 // The next session finds the pause in the checkpoint row.
                 Err(WriterFailure::Write(WriteError::Paused { .. })) => continue,
                 Err(error) => {
-                    self.fail(
+                    self.set_error_status(
                         &error.to_string(),
                         error.needs_operator(),
                         WriterErrorKind::of(&error),
@@ -183,8 +186,7 @@ impl PartitionWriter {
         );
     }
 
-    /// Resets the writer's status after this node has lost leadership.
-    fn resign(&mut self) {
+    fn reset_after_step_down(&mut self) {
         self.status
             .send_modify(|status| *status = status.after_step_down());
         self.confirmed_index = None;
@@ -206,7 +208,7 @@ impl PartitionWriter {
             }
             opened = self.open(term) => opened?,
         };
-        self.compare_fence(position.applied_index);
+        self.record_opened_checkpoint(position.applied_index);
         if position.is_paused || position.is_refill_requested {
             // The request has ended the previous session with an error, and the next write may be hours away.
             self.job.idle();
@@ -312,7 +314,7 @@ impl PartitionWriter {
 
     /// Compares the checkpoint with its last known value and counts the outcome. That value is this writer's last commit, or the
     /// position last reported to the grid.
-    fn compare_fence(&mut self, index: u64) {
+    fn record_opened_checkpoint(&mut self, index: u64) {
         let client = &self.shared.client;
         let reported_index = client.pumped_index(self.partition).unwrap_or(0);
         let is_caught_up = client.applied_index(self.partition) == Some(index);
@@ -368,7 +370,7 @@ impl PartitionWriter {
             }
             if self.shared.is_migrating.load(Ordering::Relaxed) {
                 let text = "the tables are brought up to date, which takes long where there are many changes";
-                self.fail(text, false, WriterErrorKind::Passing, None);
+                self.set_error_status(text, false, WriterErrorKind::Passing, None);
                 self.job.idle();
             }
         }
@@ -406,14 +408,14 @@ impl PartitionWriter {
         }
         // Changes read during a rest or a write have already used part of the delay.
         let waited = pending.oldest_at_ms().map_or(Duration::ZERO, age);
-        let soon = Instant::now() + wait.saturating_sub(waited);
+        let short_deadline = Instant::now() + wait.saturating_sub(waited);
         let (client, written_index) = (&self.shared.client, self.confirmed_index.unwrap_or(0));
         // The last slice needs room, or its end would become a small transaction of its own.
         let nearly_full = settings.batch_changes_max - settings.batch_changes_max / 8;
         while pending.changes < nearly_full {
             let deadline = match client.log_bytes_after(self.partition, written_index) {
-                LONG_BATCH_BYTES_MAX.. => soon,
-                _ => soon.max(batching.next_at()),
+                LONG_BATCH_BYTES_MAX.. => short_deadline,
+                _ => short_deadline.max(batching.next_at()),
             };
             tokio::select! {
                 _ = stop.wait_for(|stop| *stop) => return Ok(()),
@@ -482,10 +484,10 @@ impl PartitionWriter {
                     _ => ahead_max,
                 };
                 let situation = PacingInput {
-                    waits: self.latencies(),
+                    latencies: self.latencies(),
                     took,
                     writers: backlog.writers(),
-                    behind,
+                    lag: behind,
                 };
                 tracing::trace!(
                     partition = self.partition.0,
@@ -537,7 +539,8 @@ impl PartitionWriter {
         });
     }
 
-    fn fail(
+    /// `stuck` means that the writer cannot continue without an operator.
+    fn set_error_status(
         &self,
         error: &str,
         stuck: bool,

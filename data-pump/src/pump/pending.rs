@@ -1,4 +1,7 @@
 //! Buffers the changes that a partition writer has read but not written, and splits them into transactions.
+//!
+//! A *slice* is the result of one read of the change feed. A *batch* has the changes of one log entry, and a *run* those of one
+//! transaction.
 
 use grid::ErasedSlice;
 use grid_core::StateHash;

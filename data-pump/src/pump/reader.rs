@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::pending::Pending;
 use super::shared::{PumpContext, wall_clock_ms};
 
-/// The longest pause. The feed's memory holds the changes of a much longer time.
+/// The longest pause between reads. The feed buffers changes for much longer, so a pause causes no replay of the log.
 const PAUSE_MS_MAX: u64 = 50;
 
 type Slice = Result<ErasedSlice, FeedError>;

@@ -1,4 +1,6 @@
 //! The state that all partition writers of a pump share: grid client, connection pool, schema status and backlog counters.
+//!
+//! A *lease* is a connection checked out of the pool.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -36,7 +38,7 @@ pub struct PumpContext {
     pub(super) is_migrating: AtomicBool,
     /// Whether writers throttle themselves while client latency is high.
     pub(super) shares_machine: bool,
-    /// Counts the changes that writers buffer while they rest.
+    /// Counts the changes that writers buffer while they are throttled.
     pub(super) backlog: Arc<NodeBacklog>,
     pub settings: PumpSettings,
     /// The final positions of the writers that flushed everything at shutdown.

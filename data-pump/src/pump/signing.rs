@@ -2,6 +2,8 @@
 //!
 //! A signing failure does not affect writes. The changes and blocks are in the database, and the next interval signs them. If the
 //! stored data differs from the data that was written, the writer reports that in its status.
+//!
+//! A *root* is a signed Merkle root over the changes since the previous one. Each change is one *leaf*.
 
 use std::time::{Duration, Instant};
 

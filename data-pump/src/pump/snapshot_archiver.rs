@@ -72,7 +72,7 @@ pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
         return job.finish();
     }
     let mut pruned_at = Instant::now();
-    let mut readable = BTreeMap::new();
+    let mut key_checked_terms = BTreeMap::new();
     loop {
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return,
@@ -94,7 +94,7 @@ pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
             tokio::select! {
                 biased;
                 _ = stop.wait_for(|stop| *stop) => return,
-                done = maintain(&shared, partition, should_prune, &mut readable) => {
+                done = maintain(&shared, partition, should_prune, &mut key_checked_terms) => {
                     if let Err(error) = done {
                         outcome = Err(format!("partition {partition}: {error}"));
                     }
@@ -128,13 +128,13 @@ fn owner(shared: &PumpContext, partition: PartitionId) -> Option<Owner> {
     })
 }
 
-/// Archives and prunes one partition, if this node leads it. `readable` maps each partition to the term in which this node
+/// Archives and prunes one partition, if this node leads it. `key_checked_terms` maps each partition to the term in which this node
 /// verified that its key decrypts the archive.
 async fn maintain(
     shared: &PumpContext,
     partition: PartitionId,
     should_prune: bool,
-    readable: &mut BTreeMap<PartitionId, i64>,
+    key_checked_terms: &mut BTreeMap<PartitionId, i64>,
 ) -> Result<(), MaintenanceError> {
     let Some(owner) = owner(shared, partition) else {
         return Ok(());
@@ -155,12 +155,12 @@ async fn maintain(
     let mut lease = acquire(shared).await?;
     let mut due = within(WRITE_WAIT, snapshots::due(&mut lease, partition, policy)).await?;
     if due.is_none()
-        && readable.get(&partition) != Some(&owner.epoch)
+        && key_checked_terms.get(&partition) != Some(&owner.epoch)
         && within(WRITE_WAIT, snapshots::owns_checkpoint(&mut lease, owner)).await?
     {
         let used = within(WRITE_WAIT, keys_used(&mut lease, partition, Target::END)).await?;
         if used.iter().all(|id| shared.seal.has_key(*id)) {
-            readable.insert(partition, owner.epoch);
+            key_checked_terms.insert(partition, owner.epoch);
         } else {
             due = shared.client.applied_index(partition);
         }

@@ -10,7 +10,7 @@ use grid::jobs::Task;
 
 use super::shared::PumpContext;
 
-/// Adds jobs, which must end when the pump stops. The path is [`PumpOptions::copies_directory`](super::PumpOptions).
+/// Pushes the application's jobs, which must end when the pump stops. The path is the directory for copies of archived entities.
 pub type StartTasks = Box<
     dyn FnOnce(Arc<PumpContext>, PathBuf, &mut Vec<Task>) -> Arc<dyn ApplicationTasks>
         + Send
@@ -21,6 +21,6 @@ pub trait ApplicationTasks: Debug + Send + Sync {
     /// Stores a standalone gateway's upload, or returns it if it is not the application's.
     fn store_upload(&self, upload: Deposit) -> BoxFuture<'_, Option<Deposit>>;
 
-    /// See [`Pump::hand_over`](super::Pump::hand_over).
+    /// Sends this node's copies of archived entities to their partitions' nodes. Returns whether a majority has each copy.
     fn hand_over(&self) -> BoxFuture<'_, bool>;
 }

@@ -2,6 +2,9 @@
 //!
 //! The chain's head is stored in the checkpoint row and checked with it. A database restored from a backup therefore continues
 //! from its own head, and two pumps never create two blocks with the same number.
+//!
+//! A *block* holds the hashes of the transaction's changes, and is hash-chained to the previous block. The *head* is the chain's
+//! end.
 
 use sqlx::postgres::{PgArguments, Postgres};
 use sqlx::query::QueryScalar;
@@ -25,6 +28,7 @@ read_by_name! {
     pub(super) struct StoredTrail {
         /// The grid that started the chain, if this grid was restored from it.
         audit_grid: Option<Uuid>,
+        /// Changes up to this log index predate the audit trail.
         audit_base: i64,
         audit_blocks: i64,
         audit_leaves: i64,
@@ -83,7 +87,7 @@ impl Trail {
     }
 
     /// Advances the head after the link has been committed.
-    pub(super) fn follow(&mut self, link: &ChainLink) {
+    pub(super) fn advance(&mut self, link: &ChainLink) {
         if let Some((_, head)) = &link.0 {
             self.head = *head;
         }
@@ -91,7 +95,7 @@ impl Trail {
 }
 
 impl ChainLink {
-    /// The single fencing statement, which moves the checkpoint and inserts the block, if any. It returns the dead-letter count,
+    /// The single fencing statement, which moves the checkpoint and inserts the block, if any. It returns the dead-letter count (`parked`),
     /// or no row if the checkpoint has changed or is paused.
     pub(super) fn fence_statement(&self) -> &'static str {
         match self.0 {

@@ -37,6 +37,7 @@ pub(super) const DEAD_LETTERS_MAX: u64 = 100_000;
 pub struct WritePosition {
     pub grid_id: Uuid,
     pub(super) partition: u32,
+    /// The leader's Raft term.
     pub(super) epoch: i64,
     pub applied_index: u64,
     /// Whether an operator has paused the partition, which blocks all writes.
@@ -153,7 +154,7 @@ impl WritePosition {
             Err(error) => return Err(WriteError::of(error)),
         };
         self.applied_index = new_index;
-        self.trail.follow(&batch.link);
+        self.trail.advance(&batch.link);
         Ok(written)
     }
 

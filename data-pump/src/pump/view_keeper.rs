@@ -6,6 +6,8 @@
 //!
 //! It also installs the report views that were in use when the node started. It then leaves them alone, so that nodes of two builds
 //! do not keep replacing each other's.
+//!
+//! A *step* creates, replaces or drops one view. The first partition matters because it records all deployments.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -22,7 +22,7 @@ const INVALID_TABLE_DEFINITION: &str = "42P16";
 /// SQLSTATEs that leave a view unchanged: other objects depend on it, or it is in use.
 const VIEW_BLOCKED: [&str; 2] = ["2BP01", "55P03"];
 
-/// The report role cannot read base views.
+/// The platform's base views, which hold logic that reports share. The report role cannot read them.
 const BASE_VIEWS: &[SqlFile] = sql_files!["reports/base": "chosen_time_zone"];
 
 /// Whether a view was installed from this SQL; `None` if it does not exist. Takes no lock on the view.
@@ -63,15 +63,15 @@ pub async fn install_views(
             .map(|report| (report.view(), report.sql, has_role)),
     );
     let mut waiting = Vec::new();
-    for (view, sql, is_granted) in views {
+    for (view, sql, grant_to_report_role) in views {
         if is_current(connection, &view, sql).await? == Some(true) {
             continue;
         }
-        let mut installed = install(connection, (&view, sql), is_granted, "").await;
+        let mut installed = install(connection, (&view, sql), grant_to_report_role, "").await;
         if installed.as_ref().err().and_then(sqlstate).as_deref() == Some(INVALID_TABLE_DEFINITION)
         {
             let drop = format!("DROP VIEW {view}");
-            installed = install(connection, (&view, sql), is_granted, &drop).await;
+            installed = install(connection, (&view, sql), grant_to_report_role, &drop).await;
         }
         if let Err(error) = installed {
             // A view may also need a new column of an earlier one that waits.
@@ -90,7 +90,7 @@ pub async fn install_views(
 async fn install(
     connection: &mut PgConnection,
     (view, sql): (&str, &str),
-    is_granted: bool,
+    grant_to_report_role: bool,
     first: &str,
 ) -> Result<(), sqlx::Error> {
     let attempt = async {
@@ -100,7 +100,7 @@ async fn install(
             Some(false) => YIELD_TO_READERS,
             None => "",
         };
-        let grant = match is_granted {
+        let grant = match grant_to_report_role {
             true => format!("GRANT SELECT ON {view} TO {REPORT_ROLE}"),
             false => String::new(),
         };

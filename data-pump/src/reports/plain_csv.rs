@@ -14,7 +14,7 @@ const WIDE_STARTS: [&str; 4] = ["\u{ff1d}", "\u{ff0b}", "\u{ff0d}", "\u{ff20}"];
 pub(super) struct CsvEscaper<'a> {
     out: &'a mut (dyn Write + Send),
     field: Vec<u8>,
-    is_quoted: bool,
+    is_inside_quotes: bool,
 }
 
 impl<'a> CsvEscaper<'a> {
@@ -22,7 +22,7 @@ impl<'a> CsvEscaper<'a> {
         Self {
             out,
             field: Vec::new(),
-            is_quoted: false,
+            is_inside_quotes: false,
         }
     }
 
@@ -31,8 +31,8 @@ impl<'a> CsvEscaper<'a> {
         let mut plain = Vec::with_capacity(bytes.len() + 16);
         for &byte in bytes {
             // An escaped quote is doubled, so it toggles the flag twice.
-            self.is_quoted ^= byte == b'"';
-            if self.is_quoted || !matches!(byte, b',' | b'\n') {
+            self.is_inside_quotes ^= byte == b'"';
+            if self.is_inside_quotes || !matches!(byte, b',' | b'\n') {
                 self.field.push(byte);
                 continue;
             }

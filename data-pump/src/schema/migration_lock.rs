@@ -77,7 +77,6 @@ async fn end_session(connection: &mut PgConnection, process: i32) {
 }
 
 impl MigrationLock {
-    /// Releases the lock.
     pub(super) async fn release(self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
         sqlx::query("SELECT pg_advisory_unlock($1)")
             .bind(self.lock)

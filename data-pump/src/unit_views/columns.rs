@@ -2,6 +2,9 @@
 //!
 //! A stored value need not follow the schema: it may await its migration, or the module may break its own manifest. Each
 //! column's expression therefore checks the value before it casts, and yields NULL for a value that does not fit.
+//!
+//! A deployed module (*unit*) stores a state and named *collections* for each entity. A *space* is a key-value store. `interface`
+//! is the version of the module interface that the unit's manifest declares.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +45,7 @@ pub(super) enum ColumnType {
     Numeric,
     Boolean,
     Text,
+    /// Read from a number of milliseconds since the Unix epoch.
     Time,
     Json,
     /// This type and the following are read from strings, from module interface 2 on.

@@ -1,5 +1,5 @@
 //! The typed SQL views of deployed units: a schema `unit_<name>` for each unit, with a view for each entity type and collection.
-//! A space has the view `spaces.<name>`.
+//! A unit is a module that users deploy. A space, which is a key-value store, has the view `spaces.<name>`.
 //!
 //! ```text
 //!   manifests in `records` ──► wanted views ──┐
@@ -36,6 +36,7 @@ const SPACE_VIEW: &str = "";
 const IS_UNEXPIRED: &str =
     "coalesce(data #> '{value,expires_at}' > to_jsonb(extract(epoch FROM now()) * 1000), true)";
 
+/// Selects the rows of `unit_views`, each with whether its view still exists.
 const EXISTING_VIEWS: &str = "SELECT unit, name, fingerprint, EXISTS (
          SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
          WHERE n.nspname = (CASE v.name WHEN '' THEN 'spaces' ELSE 'unit_' || v.unit END)::name
@@ -99,7 +100,7 @@ impl Definition {
 
     /// The columns with the `existing` ones first, as `CREATE OR REPLACE VIEW` requires. `None` if an existing column is gone
     /// or has another type.
-    fn extending(&self, existing: &[(String, String)]) -> Option<Vec<&Column>> {
+    fn columns_after_existing(&self, existing: &[(String, String)]) -> Option<Vec<&Column>> {
         let mut added: Vec<_> = self.columns.iter().collect();
         let mut ordered = Vec::with_capacity(added.len());
         for (name, sql_type) in existing {
@@ -301,7 +302,7 @@ impl Step {
         }
         let all: Vec<_> = definition.columns.iter().collect();
         let create = format!("CREATE VIEW {view} AS {}", definition.query(&all));
-        match definition.extending(&existing) {
+        match definition.columns_after_existing(&existing) {
             _ if !is_listed => statements.push(create),
             Some(columns) => {
                 let query = definition.query(&columns);

@@ -3,6 +3,9 @@
 //!
 //! A few partitions are verified concurrently, each on its own connection. Each connection holds one page of blocks in memory, and
 //! streams the rows.
+//!
+//! A *block* holds the hashes of one transaction's changes, and a *root* is a signed Merkle root over a range of blocks. The
+//! report's released field names call a change event a *fact*, and a takeover by a restored grid a *seam*.
 
 mod finding;
 mod missing_changes;

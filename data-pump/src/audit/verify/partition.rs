@@ -2,6 +2,10 @@
 //! which is the root that the last cut kept, or else at the first block.
 //!
 //! All reads use one database snapshot, and fetch one page of blocks at a time.
+//!
+//! A *block* holds the hashes of one transaction's changes (*facts* in the report). A *root* is a signed Merkle root over a range
+//! of blocks. A *cut* is the signed record of the changes that retention has dropped. Findings are sorted by log index, so
+//! `i64::MIN` lists one first and `i64::MAX` last.
 
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
@@ -28,7 +32,9 @@ read_by_name! {
     struct Checkpoint {
         grid_id: Uuid,
         applied_index: i64,
+        /// The grid that started the chain, if the current one was restored from it.
         audit_grid: Option<Uuid>,
+        /// Changes up to this log index predate the audit trail.
         audit_base: i64,
         audit_blocks: i64,
         audit_chain: Option<Vec<u8>>,
@@ -101,9 +107,9 @@ struct PartitionVerifier<'a> {
     application: &'static dyn SqlApplication,
     partition: i32,
     checkpoint: Option<Checkpoint>,
-    /// The chain's head after the last block read. Its hash is valid only if `is_chained` is set.
+    /// The chain's head after the last block read. Its hash is valid only if `is_chain_hash_known` is set.
     head: Head,
-    is_chained: bool,
+    is_chain_hash_known: bool,
     from_index: i64,
     last_index: i64,
     /// Rows up to this log index have been compared.
@@ -177,7 +183,7 @@ impl<'a> PartitionVerifier<'a> {
         .await?;
         Ok(Self {
             partition,
-            is_chained: checkpoint.is_some() || anchor.is_some(),
+            is_chain_hash_known: checkpoint.is_some() || anchor.is_some(),
             checkpoint,
             head,
             from_index: last_index.max(dropped_index),
@@ -237,7 +243,7 @@ impl<'a> PartitionVerifier<'a> {
         self.last_index = block.last_index.max(self.last_index);
         let is_next = block.first_leaf == self.head.leaves;
         let link = block.link(&self.head.chain);
-        if self.is_chained && (link != stored.chain.as_slice() || !is_next) {
+        if self.is_chain_hash_known && (link != stored.chain.as_slice() || !is_next) {
             let detail = format!("block {number} is not as it was written: the chain breaks there");
             self.findings.add(Fault::BlockAltered, order, detail);
         }
@@ -248,8 +254,8 @@ impl<'a> PartitionVerifier<'a> {
             leaves: block.first_leaf.saturating_add(block.rows()),
             chain: known.unwrap_or(link),
         };
-        self.is_chained = known.is_some();
-        let head = self.is_chained.then_some(self.head);
+        self.is_chain_hash_known = known.is_some();
+        let head = self.is_chain_hash_known.then_some(self.head);
         let end = (number, self.last_index);
         let hashes = block.hashes();
         self.roots
@@ -280,7 +286,7 @@ impl<'a> PartitionVerifier<'a> {
             detail,
         );
         self.roots.mark_blocks_missing();
-        self.is_chained = false;
+        self.is_chain_hash_known = false;
         self.head.leaves = i64::MIN;
     }
 

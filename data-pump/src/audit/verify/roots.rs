@@ -1,4 +1,7 @@
 //! Verifies a partition's signed roots in order, while its blocks are read.
+//!
+//! A *block* holds the hashes of one transaction's changes, and a *root* is a signed Merkle root over a range of blocks. The
+//! *anchor* is the oldest root that retention has kept. Findings are sorted by log index, so `i64::MAX` lists one last.
 
 use std::collections::VecDeque;
 use std::ops::RangeBounds;
@@ -208,7 +211,7 @@ impl<'a> Roots<'a> {
         number: i64,
         root: Option<SignedRoot>,
         mut computed: Option<(Frontier, &Head)>,
-        order: i64,
+        sort_index: i64,
         findings: &mut Findings,
     ) {
         self.checked += 1;
@@ -217,13 +220,13 @@ impl<'a> Roots<'a> {
         self.number = number;
         if number != expected {
             let detail = format!("roots {expected} to {} are gone", number - 1);
-            findings.add(Fault::RootMissing, order, detail);
+            findings.add(Fault::RootMissing, sort_index, detail);
             // Without the previous root, this root's first change and expected predecessor are unknown.
             (computed, previous) = (None, None);
         }
         let Some(root) = root else {
             let detail = format!("root {number} holds no root");
-            findings.add(Fault::RootAltered, order, detail);
+            findings.add(Fault::RootAltered, sort_index, detail);
             return;
         };
         let hash = root.statement.hash();
@@ -233,7 +236,7 @@ impl<'a> Roots<'a> {
         }
         self.saved.retain(|saved| saved.statement.hash() != hash);
         if let Some((fault, detail)) = self.first_fault(&root, previous, computed) {
-            findings.add(fault, order, format!("root {number}: {detail}"));
+            findings.add(fault, sort_index, format!("root {number}: {detail}"));
             return;
         }
         let statement = root.statement;

@@ -1,7 +1,7 @@
-//! Compares the stored changes with the hashes in their blocks.
+//! Compares the stored changes with the hashes in their audit blocks. A block lists one transaction's changes.
 //!
-//! A *hole* is a position whose row is missing or does not match its hash. A *stray* is a row at a position that no block lists.
-//! After the last block, each stray and each mismatched row is hashed at the holes' positions. This distinguishes swapped or
+//! A *hole* is a position whose row is missing or does not match its hash. An *unlisted* row is at a position that no block lists.
+//! After the last block, each unlisted or mismatched row is hashed at the holes' positions. This distinguishes swapped or
 //! moved rows from edited ones.
 
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use crate::audit::change::AuditedChange;
 use crate::audit::hash::Hash;
 use crate::audit::tables::Micros;
 
-/// Maximum number of holes, and of strays, that are kept for matching.
+/// Maximum number of holes, and of unlisted rows, that are kept for matching.
 const UNMATCHED_MAX: usize = 64;
 const US_PER_MS: i64 = 1_000;
 
@@ -93,7 +93,7 @@ pub(super) struct Comparison {
     /// If false, the dead-letter tables are not queried.
     has_dead_letters: bool,
     holes: Vec<Hole>,
-    strays: Vec<Row>,
+    unlisted_rows: Vec<Row>,
     pub(super) compared: ComparisonTotals,
 }
 
@@ -110,7 +110,7 @@ impl Comparison {
             expired_index,
             has_dead_letters,
             holes: Vec::new(),
-            strays: Vec::new(),
+            unlisted_rows: Vec::new(),
             compared: ComparisonTotals::default(),
         }
     }
@@ -158,7 +158,7 @@ impl Comparison {
                         findings,
                     );
                 }
-                None => self.keep_stray(row, findings),
+                None => self.keep_unlisted_row(row, findings),
             }
         }
         for (position, leaf) in expected {
@@ -203,9 +203,9 @@ impl Comparison {
         }
     }
 
-    fn keep_stray(&mut self, row: Row, findings: &mut Findings) {
-        if self.strays.len() < UNMATCHED_MAX {
-            self.strays.push(row);
+    fn keep_unlisted_row(&mut self, row: Row, findings: &mut Findings) {
+        if self.unlisted_rows.len() < UNMATCHED_MAX {
+            self.unlisted_rows.push(row);
         } else {
             findings.push(self.added(&row));
         }
@@ -220,29 +220,29 @@ impl Comparison {
         }
     }
 
-    /// Matches holes with strays, and reports each as a finding.
+    /// Matches holes with unlisted rows, and reports each as a finding.
     pub(super) fn finish(mut self, findings: &mut Findings) -> ComparisonTotals {
-        let strays = std::mem::take(&mut self.strays);
-        let mut is_explained = vec![false; strays.len()];
+        let unlisted_rows = std::mem::take(&mut self.unlisted_rows);
+        let mut is_explained = vec![false; unlisted_rows.len()];
         for hole in &self.holes {
-            let moved = strays.iter().position(|row| self.fills(row, hole));
+            let moved = unlisted_rows.iter().position(|row| self.belongs_in(row, hole));
             if let Some(number) = moved {
                 is_explained[number] = true;
             }
-            let from = moved.map(|number| &strays[number]).or_else(|| {
+            let from = moved.map(|number| &unlisted_rows[number]).or_else(|| {
                 let others = self
                     .holes
                     .iter()
                     .filter(|other| other.position != hole.position);
                 let mut rows = others.filter_map(|other| other.found.as_ref());
-                rows.find(|row| self.fills(row, hole))
+                rows.find(|row| self.belongs_in(row, hole))
             });
             findings.push(match from {
                 Some(row) => self.reordered(hole, row),
                 None => self.altered_or_missing(hole),
             });
         }
-        for (row, is_explained) in strays.iter().zip(is_explained) {
+        for (row, is_explained) in unlisted_rows.iter().zip(is_explained) {
             if !is_explained {
                 findings.push(self.added(row));
             }
@@ -252,7 +252,7 @@ impl Comparison {
 
     /// Whether `row` holds the content that belongs in `hole`. Tries the whole row, the row with the timestamp found at the hole,
     /// and the row's payload with all other columns found at the hole.
-    fn fills(&self, row: &Row, hole: &Hole) -> bool {
+    fn belongs_in(&self, row: &Row, hole: &Hole) -> bool {
         let Some(payload) = canonical_json(&row.payload) else {
             return false;
         };

@@ -1,4 +1,7 @@
 //! SQL statements for a refill. Like every write, each runs in a transaction that locks the partition's checkpoint row.
+//!
+//! A *refill* rewrites the tables from the grid's memory. *Unit records* are the rows of deployed modules in `records`; a row's
+//! `version` is the log index at which it was written.
 
 use grid_core::PartitionId;
 use sqlx::{Connection, PgConnection, PgTransaction};
@@ -53,7 +56,7 @@ impl WritePosition {
             .map_err(WriteError::of)?;
         transaction.commit().await?;
         self.applied_index = new_index;
-        self.trail.follow(&link);
+        self.trail.advance(&link);
         Ok(())
     }
 
@@ -72,11 +75,11 @@ impl WritePosition {
     async fn update_unit_records(
         &self,
         connection: &mut PgConnection,
-        (mark, statement): (&'static str, &'static str),
+        (progress_statement, statement): (&'static str, &'static str),
         progress: (u64, u64),
     ) -> Result<(), WriteError> {
         let mut transaction = connection.begin().await?;
-        self.update_progress(&mut transaction, mark, progress)
+        self.update_progress(&mut transaction, progress_statement, progress)
             .await?;
         sqlx::query(statement)
             .bind(partition_number(self.partition))

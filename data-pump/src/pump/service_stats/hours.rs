@@ -87,14 +87,14 @@ impl HourlyStats {
     /// number of unwritten hours that were dropped.
     pub(crate) fn read(&mut self, now_ms: u64, totals: Vec<RequestStats>) -> u64 {
         let begins_ms = now_ms - now_ms % HOUR_MS;
-        let Some(running) = self.hours.back_mut() else {
+        let Some(current_hour) = self.hours.back_mut() else {
             return 0;
         };
-        running.is_written &= running.upto == totals;
+        current_hour.is_written &= current_hour.upto == totals;
         // If the clock jumps back, do not reopen an earlier hour: it may already be written and discarded.
-        let is_over = begins_ms > running.begins_ms;
+        let is_over = begins_ms > current_hour.begins_ms;
         let from = is_over.then(|| totals.clone());
-        running.upto = totals;
+        current_hour.upto = totals;
         if let Some(from) = from {
             self.hours.push_back(Hour {
                 begins_ms,
@@ -127,8 +127,8 @@ impl HourlyStats {
     /// Marks all rows of [`HourlyStats::unwritten`] as written.
     pub(crate) fn mark_written(&mut self) {
         self.hours.drain(..self.hours.len().saturating_sub(1));
-        if let Some(running) = self.hours.back_mut() {
-            running.is_written = true;
+        if let Some(current_hour) = self.hours.back_mut() {
+            current_hour.is_written = true;
         }
     }
 }

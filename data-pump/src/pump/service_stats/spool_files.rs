@@ -33,7 +33,7 @@ const FOLDER_FILES_MAX: usize = 10_000;
 /// A standalone gateway hands over the files that have waited this long. Its disk may vanish with it, and its stop is too short
 /// for a large backlog.
 const HANDOVER_INTERVAL: Duration = Duration::from_secs(30);
-/// The limits of the handover at a stop.
+/// The total timeout, the retry count and the pause between retries for the handover at shutdown.
 const STOP_WAIT: Duration = Duration::from_secs(4);
 const STOP_RETRIES_MAX: u32 = 8;
 const STOP_PAUSE: Duration = Duration::from_millis(200);
@@ -110,22 +110,22 @@ pub(super) fn create(folder: &Path, id: Uuid, content: &[u8]) -> io::Result<()> 
 }
 
 /// Each writer has one name for its partial file, so that crashes leave no more than one.
-fn create_via_temp_file(folder: &Path, id: Uuid, content: &[u8], part: &str) -> io::Result<()> {
+fn create_via_temp_file(folder: &Path, id: Uuid, content: &[u8], temp_file: &str) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     if is_full(folder)? {
         return Err(io::Error::other("the folder is at its size limit"));
     }
-    let part = folder.join(part);
+    let temp_file = folder.join(temp_file);
     let mut file = File::options()
         .write(true)
         .create(true)
         .truncate(true)
         .mode(0o600)
-        .open(&part)?;
+        .open(&temp_file)?;
     if let Err(error) = file.write_all(content).and_then(|()| file.sync_all()) {
-        return remove(&part).and(Err(error));
+        return remove(&temp_file).and(Err(error));
     }
-    fs::rename(part, path_of(folder, id))?;
+    fs::rename(temp_file, path_of(folder, id))?;
     File::open(folder)?.sync_all()?;
     File::open(folder.join(".."))?.sync_all()
 }

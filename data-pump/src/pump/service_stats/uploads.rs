@@ -3,6 +3,8 @@
 //!
 //! A gateway that gets no acknowledgement retries with the updated totals, so an outage of nodes or the database
 //! loses nothing. The node validates the data: a public-facing process is the least trusted, and no input may break the report.
+//!
+//! An upload arrives as a `Deposit`. Its method `kept` acknowledges to the gateway that the data is stored.
 
 use std::io;
 use std::path::{Path, PathBuf};
