@@ -12,27 +12,16 @@ use tokio::sync::watch;
 use crate::client::{NodeClient, OpenJobs, Router};
 use crate::cluster::{ClusterMap, Rejection};
 use crate::error::GridError;
-use crate::health::status::DiskProblem;
 
-/// Former name of [`DiskProblem`].
-#[deprecated(note = "renamed to `DiskProblem`")]
-pub type DiskTrouble = DiskProblem;
-
-/// Former name of [`crate::KeyOperation`].
-#[deprecated(note = "renamed to `KeyOperation`")]
-pub type KeyOrder = crate::KeyOperation;
-
-/// Former name of [`crate::LeaderCommand`].
-#[deprecated(note = "renamed to `LeaderCommand`")]
-pub type LeaderOrder = crate::LeaderCommand;
+// Variants cannot be imported through a type alias, so enums are re-exported, although a re-export cannot warn.
+pub use crate::{
+    DiskProblem as DiskTrouble, KeyOperation as KeyOrder, LeaderCommand as LeaderOrder,
+    Rejection as Refusal,
+};
 
 /// Former name of [`OpenJobs`].
 #[deprecated(note = "renamed to `OpenJobs`")]
 pub type OpenErrands = OpenJobs;
-
-/// Former name of [`Rejection`].
-#[deprecated(note = "renamed to `Rejection`")]
-pub type Refusal = Rejection;
 
 impl ClusterMap {
     /// Former name of [`Self::newest_feature_level`].

@@ -63,7 +63,8 @@ pub use cluster::{
     PeerReadiness, Rejection, Revocation, Revocations, SpoolError, StoreSpoolFile, ZoneRisk,
 };
 #[expect(deprecated, reason = "released paths")]
-pub use deprecated::{DiskTrouble, KeyOrder, LeaderOrder, OpenErrands, Refusal};
+pub use deprecated::OpenErrands;
+pub use deprecated::{DiskTrouble, KeyOrder, LeaderOrder, Refusal};
 pub use error::{GridError, OperationError, StartError};
 pub use feed::filtered::{
     ErasedFilteredSlice, FeedKeys, FilteredBatch, FilteredFeed, FilteredSlice, KeyLease,

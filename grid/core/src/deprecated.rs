@@ -1,4 +1,5 @@
 //! Released names that have been replaced. Each is an alias of its replacement, or forwards to it.
+//! Variants cannot be imported through a type alias, so enums are re-exported, although a re-export cannot warn.
 //!
 //! Four more have to stay in the module or trait that released them: `entry::RULES_FIRST`, `erased::Done`,
 //! `idempotency::Seen` and `SpaceKind::rules`.
@@ -19,8 +20,7 @@ pub type Letter = crate::PartitionMessage;
 #[deprecated(note = "renamed to `relay`")]
 pub mod courier {
     /// Former name of [`crate::relay::Delivery`].
-    #[deprecated(note = "renamed to `relay::Delivery`")]
-    pub type Delivery = crate::relay::Delivery;
+    pub use crate::relay::Delivery;
 
     /// Former name of [`crate::relay::Post`].
     #[deprecated(note = "renamed to `relay::Post`")]
@@ -86,8 +86,7 @@ pub mod courier {
         pub type Errand = crate::relay::outbox::OutboxJob;
 
         /// Former name of [`crate::relay::outbox::JobUpdate`].
-        #[deprecated(note = "renamed to `relay::outbox::JobUpdate`")]
-        pub type ErrandNews = crate::relay::outbox::JobUpdate;
+        pub use crate::relay::outbox::JobUpdate as ErrandNews;
 
         /// Former name of [`crate::relay::outbox::Outbox`].
         #[deprecated(note = "renamed to `relay::outbox::Outbox`")]

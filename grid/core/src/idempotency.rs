@@ -249,8 +249,7 @@ pub enum KeyLookup<'a> {
 }
 
 /// Former name of [`KeyLookup`].
-#[deprecated(note = "renamed to `KeyLookup`")]
-pub type Seen<'a> = KeyLookup<'a>;
+pub use KeyLookup as Seen;
 
 /// The idempotency records of one partition.
 #[derive(Debug)]

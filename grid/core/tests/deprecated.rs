@@ -34,7 +34,7 @@ fn released_types_and_constants_are_aliases() {
             letter,
         }],
     };
-    let _: [grid_core::Delivery; 2] = [
+    let _: [Delivery; 2] = [
         Delivery::Parcel(parcel),
         Delivery::Errand(ErrandNews::Retry { number: 1 }),
     ];
@@ -62,4 +62,14 @@ fn released_methods_forward() {
         old.open_errand(Uuid::nil(), vec![]),
         new.open_job(Uuid::nil(), vec![])
     );
+}
+
+#[test]
+fn variants_can_be_imported_through_released_names() {
+    use grid_core::courier::Delivery::Errand;
+    use grid_core::courier::errands::ErrandNews::Retry;
+    use grid_core::idempotency::Seen::Never;
+
+    let _: Delivery = Errand(Retry { number: 1 });
+    let _: grid_core::idempotency::KeyLookup<'_> = Never;
 }

@@ -34,3 +34,16 @@ async fn released_names_forward_to_their_replacements() {
         Some(0)
     );
 }
+
+#[test]
+fn variants_can_be_imported_through_released_names() {
+    use grid::DiskTrouble::Full;
+    use grid::KeyOrder::Compare;
+    use grid::LeaderOrder::TransferTo;
+    use grid::Refusal::NotFounded;
+
+    let _: DiskProblem = Full;
+    let _: grid::KeyOperation = Compare;
+    let _: grid::LeaderCommand = TransferTo(1);
+    let _: grid::Rejection = NotFounded;
+}
