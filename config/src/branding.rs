@@ -124,6 +124,13 @@ impl BrandingSettings {
         self.colour_in_dark.or(self.colour.map(Colour::lightened))
     }
 
+    /// Former name of [`Self::dark_theme_colour`].
+    #[deprecated(note = "renamed to `dark_theme_colour`")]
+    #[must_use]
+    pub fn dark_screens_colour(&self) -> Option<Colour> {
+        self.dark_theme_colour()
+    }
+
     /// The first invalid setting, and the rule that it breaks.
     pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let name = self.name.trim();
@@ -206,6 +213,16 @@ mod tests {
             let violation = violation_in(text).unwrap_or_default();
             assert!(violation.contains(expected), "{text}: {violation}");
         }
+    }
+
+    #[test]
+    #[expect(deprecated, reason = "the old name is under test")]
+    fn the_dark_theme_colour_keeps_its_released_name() {
+        let branding = BrandingSettings {
+            colour: Some(Colour([0; 3])),
+            ..BrandingSettings::default()
+        };
+        assert_eq!(branding.dark_screens_colour(), Some(Colour([140; 3])));
     }
 
     #[test]

@@ -392,6 +392,13 @@ impl IdentitySettings {
         Some(pattern.replace(PHONE, number.trim_start_matches('+')))
     }
 
+    /// Former name of [`Self::sms_email_address`].
+    #[deprecated(note = "renamed to `sms_email_address`")]
+    #[must_use]
+    pub fn address_of_phone(&self, number: &str) -> Option<String> {
+        self.sms_email_address(number)
+    }
+
     fn accounts_violation(&self) -> Option<(&'static str, String)> {
         let is_pattern = |text: &String| text.contains(PHONE) && text.contains('@');
         if !self.phone_mail.iter().all(is_pattern) {
@@ -568,6 +575,17 @@ mod tests {
         settings.tenants.clear();
         let invalid_setting = settings.violation().map(|(setting, _)| setting);
         assert_eq!(invalid_setting, Some("gateway.identity.tenants"));
+    }
+
+    #[test]
+    #[expect(deprecated, reason = "the old name is under test")]
+    fn the_sms_email_address_keeps_its_released_name() {
+        let settings = IdentitySettings {
+            phone_mail: Some(format!("{PHONE}@sms.example")),
+            ..IdentitySettings::default()
+        };
+        let address = settings.address_of_phone("+447700900123");
+        assert_eq!(address.as_deref(), Some("447700900123@sms.example"));
     }
 
     #[test]
