@@ -31,6 +31,8 @@
 
 mod feature_level;
 pub mod ids;
+#[doc(hidden)]
+pub mod internals;
 mod messages;
 mod table;
 

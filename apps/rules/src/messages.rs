@@ -333,27 +333,3 @@ pub(crate) fn write(context: Context, (from, to): (Uuid, Uuid), notice: impl Int
 pub(crate) fn answer(context: Context, message: &PartitionMessage, notice: impl Into<Notice>) {
     context.answer(message, encode_body(&notice.into()));
 }
-
-#[cfg(test)]
-mod tests {
-    use serde::ser::Error as _;
-
-    use super::*;
-
-    #[derive(Debug)]
-    struct Unencodable;
-
-    impl Serialize for Unencodable {
-        fn serialize<S: Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
-            Err(S::Error::custom("a planted bug"))
-        }
-    }
-
-    #[test]
-    fn a_job_or_message_that_cannot_be_encoded_is_sent_as_an_unreadable_one() {
-        let body = encode_body(&Unencodable);
-        assert_eq!(body, b"cannot encode: a planted bug: Unencodable");
-        assert_eq!(job_kind(&body), JobKind::Unknown);
-        assert!(from_bytes::<Notice>(&body).is_err());
-    }
-}

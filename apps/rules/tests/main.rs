@@ -6,6 +6,7 @@ mod limits;
 mod model;
 mod old_logs;
 mod old_sales;
+mod parts;
 mod properties;
 mod saleroom_model;
 mod script_language;

@@ -4,6 +4,7 @@ pub(crate) mod folding;
 pub(crate) mod hex;
 pub(crate) mod part;
 pub(crate) mod requests;
+#[doc(hidden)]
 pub(crate) mod signatures;
 pub(crate) mod validation;
 

@@ -26,11 +26,11 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::folding::fold;
 
 /// Bits of a signature that marks share: 128 bytes an entity. A title of 40 characters sets a third of them.
-const SHARED_BITS: usize = 1_024;
+pub const SHARED_BITS: usize = 1_024;
 /// The bits that each shared mark sets.
 const BITS_OF_MARK: usize = 4;
 /// States have bits of their own, since they change.
-const STATES_MAX: usize = 4;
+pub const STATES_MAX: usize = 4;
 /// The longest runs of characters that are marks.
 const RUN_CHARS_MAX: usize = 3;
 /// Up to this many results are sorted by key. With more, scanning all keys in order fills a page sooner.
@@ -38,7 +38,7 @@ const SORTED_MAX: usize = 2_048;
 
 /// A search term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SearchTerm {
+pub enum SearchTerm {
     /// The entity's state, below [`STATES_MAX`].
     State(u8),
     /// The hash of a word, or of a run of characters.
@@ -47,19 +47,19 @@ pub(crate) enum SearchTerm {
 
 impl SearchTerm {
     /// The mark of a text that is matched as a whole.
-    pub(crate) fn word(text: &str) -> Self {
+    pub fn word(text: &str) -> Self {
         Self::Shared(xxh3_64(text.as_bytes()))
     }
 
     /// The marks of a text that is searched by substring, regardless of case and accents.
-    pub(crate) fn of_text(text: &str) -> Vec<Self> {
+    pub fn of_text(text: &str) -> Vec<Self> {
         let text: Vec<char> = fold(text).chars().collect();
         let runs = (1..=RUN_CHARS_MAX).flat_map(|length| text.windows(length));
         runs.map(Self::run).collect()
     }
 
     /// The marks of every text that contains this one.
-    pub(crate) fn of_part(text: &str) -> Vec<Self> {
+    pub fn of_part(text: &str) -> Vec<Self> {
         let text: Vec<char> = fold(text).chars().collect();
         let length = text.len().clamp(1, RUN_CHARS_MAX);
         text.windows(length).map(Self::run).collect()
@@ -82,13 +82,13 @@ impl SearchTerm {
 }
 
 #[derive(Debug)]
-pub(crate) struct SignatureFile<K> {
+pub struct SignatureFile<K> {
     /// Every entity's number.
     numbers: BTreeMap<K, u32>,
     /// By number.
     keys: Vec<K>,
     /// One bitmap per signature bit, indexed by entity number. Missing words at the end count as zero.
-    slices: Vec<Vec<u64>>,
+    pub slices: Vec<Vec<u64>>,
 }
 
 impl<K> Default for SignatureFile<K> {
@@ -103,7 +103,7 @@ impl<K> Default for SignatureFile<K> {
 
 impl<K: Copy + Ord> SignatureFile<K> {
     /// Adds an entity that is not there yet.
-    pub(crate) fn add(&mut self, key: K, marks: impl IntoIterator<Item = SearchTerm>) {
+    pub fn add(&mut self, key: K, marks: impl IntoIterator<Item = SearchTerm>) {
         self.slices
             .resize_with(SHARED_BITS + STATES_MAX, Vec::default);
         let number = self.keys.len();
@@ -154,7 +154,7 @@ impl<K: Copy + Ord> SignatureFile<K> {
         word.is_some_and(|word| word >> (number % 64) & 1 == 1)
     }
 
-    pub(crate) fn change_state(&mut self, key: K, state: u8) {
+    pub fn change_state(&mut self, key: K, state: u8) {
         self.replace(
             key,
             SHARED_BITS..self.slices.len(),
@@ -190,7 +190,7 @@ impl<K: Copy + Ord> SignatureFile<K> {
 
     /// The keys after `after`, ascending, each with whether its entity may have all these marks. If only few match, the
     /// others are left out.
-    pub(crate) fn search(
+    pub fn search(
         &self,
         marks: &[SearchTerm],
         after: Option<K>,
@@ -254,101 +254,4 @@ fn set_bits(words: &[u64]) -> impl Iterator<Item = usize> {
         let rest = rest.take_while(|word| *word != 0);
         rest.map(move |word| place * 64 + word.trailing_zeros() as usize)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Titles by key; keys descend, so that their order is not that of the numbers.
-    fn index(titles: &[String]) -> SignatureFile<usize> {
-        let mut index = SignatureFile::default();
-        for (place, title) in titles.iter().enumerate() {
-            index.add(titles.len() - place, SearchTerm::of_text(title));
-        }
-        index
-    }
-
-    fn keys(index: &SignatureFile<usize>, text: &str, after: Option<usize>) -> Vec<usize> {
-        let found = index.search(&SearchTerm::of_part(text), after);
-        found
-            .filter(|(_, fits)| *fits)
-            .map(|(key, _)| key)
-            .collect()
-    }
-
-    #[test]
-    fn every_title_that_contains_a_text_is_found_and_little_else() {
-        let titles: Vec<String> = (0..3_000)
-            .map(|number| format!("Lot {number}: Große VASE"))
-            .collect();
-        let index = index(&titles);
-        for part in [
-            "l",
-            "t 1",
-            "lot 2999",
-            "GROSSE",
-            "große vase",
-            "9: g",
-            "",
-            "ß",
-            "x",
-            "vases",
-            "vase lot",
-        ] {
-            let folded = fold(part);
-            let fits = |title: &String| fold(title).contains(&folded);
-            let expected: BTreeSet<usize> = titles
-                .iter()
-                .enumerate()
-                .filter(|(_, title)| fits(title))
-                .map(|(place, _)| titles.len() - place)
-                .collect();
-            let found = keys(&index, part, None);
-            assert!(found.is_sorted(), "{part}");
-            let found: BTreeSet<usize> = found.into_iter().collect();
-            assert!(expected.is_subset(&found), "{part}");
-            assert!(
-                found.len() <= expected.len() + 100,
-                "{part}: {}",
-                found.len()
-            );
-        }
-        let all = keys(&index, "lot", None);
-        assert_eq!(keys(&index, "lot", Some(all[9])), all[10..]);
-        let few = keys(&index, "lot 299", None);
-        assert_eq!(keys(&index, "lot 299", Some(few[3])), few[4..]);
-    }
-
-    #[test]
-    fn memory_per_entity_does_not_grow_with_its_texts() {
-        let titles: Vec<String> = (0..5_000)
-            .map(|number| format!("{number} of a long title {}", number * 7_919).repeat(8))
-            .collect();
-        let index = index(&titles);
-        let slices = index.slices.iter().map(|slice| slice.capacity() * 8);
-        let bytes = slices.sum::<usize>() / titles.len();
-        assert!(bytes <= 2 * (SHARED_BITS + STATES_MAX) / 8, "{bytes}");
-    }
-
-    #[test]
-    fn an_entity_is_found_by_the_state_that_it_is_in() {
-        let mut index = SignatureFile::default();
-        for key in 0..200 {
-            index.add(key, [SearchTerm::State(0), SearchTerm::word("glass")]);
-        }
-        index.change_state(130, 2);
-        index.change_state(131, 3);
-        index.change_state(131, 2);
-        let found = |marks: &[SearchTerm]| -> Vec<i32> {
-            index.search(marks, None).map(|(key, _)| key).collect()
-        };
-        assert_eq!(
-            found(&[SearchTerm::State(2), SearchTerm::word("glass")]),
-            [130, 131]
-        );
-        assert_eq!(found(&[SearchTerm::State(0)]).len(), 198);
-        assert!(found(&[SearchTerm::State(3)]).is_empty());
-        assert!(found(&[SearchTerm::State(0), SearchTerm::word("lights")]).is_empty());
-    }
 }

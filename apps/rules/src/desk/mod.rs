@@ -24,7 +24,7 @@ mod answers;
 mod archival;
 mod assignment;
 mod blocks;
-mod chat;
+pub(crate) mod chat;
 mod chat_commands;
 mod client_view;
 mod excerpt;

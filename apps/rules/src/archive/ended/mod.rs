@@ -17,8 +17,10 @@ pub(crate) mod messages;
 mod pack;
 mod preparation;
 mod space;
-mod state;
-mod tombstones;
+#[doc(hidden)]
+pub(crate) mod state;
+#[doc(hidden)]
+pub(crate) mod tombstones;
 
 pub use messages::*;
 pub(crate) use pack::{Pack, Spaces, SpacesRef};

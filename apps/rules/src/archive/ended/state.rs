@@ -26,14 +26,14 @@ pub(crate) struct ArchiveSlot {
 
 /// The tombstone of an entity that was archived.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct Tombstone {
-    pub(super) entity: Uuid,
-    pub(super) kind: Kind,
-    pub(super) digest: Digest,
+pub struct Tombstone {
+    pub entity: Uuid,
+    pub kind: Kind,
+    pub digest: Digest,
     /// `false` once the entity is reloaded.
-    pub(super) is_away: bool,
+    pub is_away: bool,
     /// The item that was evicted with an auction.
-    pub(super) item: Option<ItemId>,
+    pub item: Option<ItemId>,
 }
 
 impl Tombstone {

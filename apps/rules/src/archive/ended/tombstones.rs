@@ -17,7 +17,7 @@ const SLOTS_PER_ARRAY: u16 = 64;
 
 /// Each array is sorted by slot, then by entity, and is shared with views until it is written.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tombstones(Vec<Arc<Vec<(Slot, Tombstone)>>>);
+pub struct Tombstones(Vec<Arc<Vec<(Slot, Tombstone)>>>);
 
 fn array_of(slot: Slot) -> usize {
     usize::from(slot.number() / SLOTS_PER_ARRAY)
@@ -32,13 +32,13 @@ impl Tombstones {
         self.0.get(array_of(slot)).map_or(&[], |array| array)
     }
 
-    pub(super) fn get(&self, entity: Uuid) -> Option<&Tombstone> {
+    pub fn get(&self, entity: Uuid) -> Option<&Tombstone> {
         let slot = Slot::of(entity);
         let array = self.array(slot);
         Some(&array[search(array, (slot, entity)).ok()?].1)
     }
 
-    pub(super) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &Tombstone> {
+    pub fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &Tombstone> {
         let array = self.array(slot);
         let from_first = array[array.partition_point(|(other, _)| *other < slot)..].iter();
         from_first.map_while(move |(other, tombstone)| (*other == slot).then_some(tombstone))
@@ -48,11 +48,11 @@ impl Tombstones {
         self.in_slot(slot).next().is_some()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &(Slot, Tombstone)> {
+    pub fn iter(&self) -> impl Iterator<Item = &(Slot, Tombstone)> {
         self.0.iter().flat_map(|array| array.iter())
     }
 
-    pub(super) fn put(&mut self, tombstone: Tombstone) {
+    pub fn put(&mut self, tombstone: Tombstone) {
         let slot = Slot::of(tombstone.entity);
         if self.0.len() <= array_of(slot) {
             self.0.resize(array_of(slot) + 1, Arc::default());
@@ -94,55 +94,5 @@ impl SlotsView for ArchiveView {
         let mut stored = self.slots.get(slot).cloned().unwrap_or_default();
         stored.0.remains.extend(self.tombstones.in_slot(slot));
         stored.encode(out)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use super::*;
-    use crate::archive::ended::messages::{Digest, Kind};
-
-    #[test]
-    fn tombstones_match_an_ordered_map_and_a_view_keeps_its_own() {
-        let (mut tombstones, mut model, mut view) = (
-            Tombstones::default(),
-            BTreeMap::new(),
-            Tombstones::default(),
-        );
-        for number in 0..15_000 {
-            if number == 100 {
-                view = tombstones.clone();
-            }
-            let (entity, is_away) = (Uuid::from_u128(number * 7 % 10_000), number < 10_000);
-            tombstones.put(Tombstone {
-                entity,
-                kind: Kind::Event,
-                digest: Digest([0; 32]),
-                is_away,
-                item: None,
-            });
-            model.insert((Slot::of(entity), entity), is_away);
-        }
-        let listed = (0..).map_while(Slot::new).flat_map(|slot| {
-            tombstones
-                .in_slot(slot)
-                .map(move |tombstone| ((slot, tombstone.entity), tombstone.is_away))
-        });
-        assert!(listed.eq(model.clone()));
-        for ((_, entity), is_away) in model {
-            assert_eq!(
-                tombstones.get(entity).map(|tombstone| tombstone.is_away),
-                Some(is_away)
-            );
-        }
-        assert!(tombstones.get(Uuid::max()).is_none());
-        assert_eq!(
-            view.iter()
-                .filter(|(_, tombstone)| tombstone.is_away)
-                .count(),
-            100
-        );
     }
 }

@@ -14,18 +14,18 @@ use super::state::Auction;
 use crate::ids::{AuctionId, UserId};
 
 /// How many bids of an auction are in the shared tree. A query looks at each auction that has more.
-const SHARED_BIDS_MAX: usize = 20_000;
+pub const SHARED_BIDS_MAX: usize = 20_000;
 
 /// The size of a batch. A query scans the whole buffer.
-const BUFFERED_BIDS_MAX: usize = 1_024;
+pub const BUFFERED_BIDS_MAX: usize = 1_024;
 
 /// The last part is the bid's position in its auction.
 type BidKey = (UserId, Timestamp, AuctionId, u32);
 
 #[derive(Debug, Default)]
-pub(super) struct BidderIndex {
+pub struct BidderIndex {
     shared: BTreeSet<BidKey>,
-    buffered: Vec<BidKey>,
+    pub buffered: Vec<BidKey>,
     later: BTreeMap<AuctionId, LaterBids>,
 }
 
@@ -81,13 +81,7 @@ impl BidderIndex {
         self.later.remove(&auction_id);
     }
 
-    pub(super) fn add_bid(
-        &mut self,
-        bidder: UserId,
-        at: Timestamp,
-        auction_id: AuctionId,
-        position: u32,
-    ) {
+    pub fn add_bid(&mut self, bidder: UserId, at: Timestamp, auction_id: AuctionId, position: u32) {
         if (position as usize) < SHARED_BIDS_MAX {
             self.buffered.push((bidder, at, auction_id, position));
             if self.buffered.len() >= BUFFERED_BIDS_MAX {
@@ -103,11 +97,7 @@ impl BidderIndex {
     }
 
     /// The auction and the position of each of the bidder's `limit` newest bids.
-    pub(super) fn newest(
-        &self,
-        bidder: UserId,
-        limit: usize,
-    ) -> impl Iterator<Item = (AuctionId, u32)> {
+    pub fn newest(&self, bidder: UserId, limit: usize) -> impl Iterator<Item = (AuctionId, u32)> {
         let (earliest, latest) = (Timestamp::ZERO, Timestamp::from_millis(u64::MAX));
         let first = (bidder, earliest, AuctionId(Uuid::nil()), 0);
         let last = (bidder, latest, AuctionId(Uuid::max()), u32::MAX);
@@ -127,55 +117,5 @@ impl BidderIndex {
         found.sort_unstable();
         let newest = found.into_iter().rev().take(limit);
         newest.map(|(_, auction_id, position)| (auction_id, position))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn buffered_bids_are_listed_with_those_in_the_tree() {
-        let user = |position: u32| UserId(Uuid::from_u128((position % 3).into()));
-        let (auction_id, count) = (AuctionId(Uuid::nil()), BUFFERED_BIDS_MAX as u32 + 10);
-        let mut index = BidderIndex::default();
-        for position in 0..count {
-            index.add_bid(user(position), Timestamp::ZERO, auction_id, position);
-        }
-        assert_eq!(index.buffered.len(), 10);
-        let expected = (0..count).step_by(3).rev().take(20);
-        assert!(
-            index
-                .newest(user(0), 20)
-                .map(|(_, position)| position)
-                .eq(expected)
-        );
-    }
-
-    #[test]
-    fn early_and_late_bids_of_all_auctions_are_listed_by_time() {
-        let [ann, bob] = [1, 2].map(|number| UserId(Uuid::from_u128(number)));
-        let [large, small] = [1, 2].map(|number| AuctionId(Uuid::from_u128(number)));
-        let (mut index, late) = (BidderIndex::default(), SHARED_BIDS_MAX as u32);
-        let bids = [
-            (ann, large, late - 1),
-            (ann, large, late),
-            (bob, large, late + 1),
-            (ann, small, 0),
-            (ann, large, late + 2),
-        ];
-        for (at, (bidder, auction_id, position)) in (1..).zip(bids) {
-            index.add_bid(bidder, Timestamp::from_millis(at), auction_id, position);
-        }
-        let all = [
-            (large, late + 2),
-            (small, 0),
-            (large, late),
-            (large, late - 1),
-        ];
-        for limit in 0..=all.len() {
-            assert_eq!(index.newest(ann, limit).collect::<Vec<_>>(), all[..limit]);
-        }
-        assert!(index.newest(bob, 10).eq([(large, late + 1)]));
     }
 }

@@ -19,7 +19,8 @@
 pub(crate) mod messages;
 
 mod archival;
-mod bidder_index;
+#[doc(hidden)]
+pub(crate) mod bidder_index;
 mod bidder_status;
 mod bids;
 mod details;

@@ -66,7 +66,8 @@ mod space;
 mod state;
 mod timed;
 mod webcast;
-mod words;
+#[doc(hidden)]
+pub(crate) mod words;
 
 pub use archival::ListedSale;
 pub(crate) use archival::{Indexed, Packed};

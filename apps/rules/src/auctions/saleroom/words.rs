@@ -55,7 +55,7 @@ fn normalise(text: &str) -> String {
 }
 
 /// The distinct words of a text, separated by spaces.
-pub(super) fn folded(text: &str) -> String {
+pub fn folded(text: &str) -> String {
     let plain = normalise(text);
     let mut words: Vec<&str> = plain.split_whitespace().collect();
     words.sort_unstable();
@@ -113,13 +113,13 @@ pub(super) fn label_in(query: &str) -> Option<String> {
 }
 
 #[derive(Debug)]
-pub(super) struct SearchWord {
+pub struct SearchWord {
     pub(super) text: String,
     letters: Vec<char>,
 }
 
 impl SearchWord {
-    pub(super) fn parse_all(text: &str) -> Vec<Self> {
+    pub fn parse_all(text: &str) -> Vec<Self> {
         let typed = |word: &str| {
             let letters: Vec<char> = word.chars().take(WORD_LETTERS_MAX).collect();
             Self {
@@ -144,7 +144,7 @@ impl SearchWord {
     }
 
     /// The fewest typos with which it is among folded words, if that many are tolerated.
-    pub(super) fn typos(&self, words: &str) -> Option<u32> {
+    pub fn typos(&self, words: &str) -> Option<u32> {
         if self.matches_exactly(words) {
             return Some(0);
         }
@@ -186,38 +186,5 @@ impl SearchWord {
             before = Some(letter);
         }
         Some(best).filter(|best| *best <= max)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn longer_words_tolerate_more_typos() {
-        let words =
-            folded("Meißen porcelain VASE, Cafe\u{301} Müller, Standuhr 1921, Ёлочная игрушка");
-        let cases = [
-            ("meissen", Some(0)),
-            ("café muller", Some(0)),
-            ("porc", Some(0)),
-            ("duhr", Some(0)),
-            ("елочная", Some(0)),
-            ("vsae", Some(1)),
-            ("porcelian", Some(1)),
-            ("porzellain", Some(2)),
-            ("игрушак", Some(1)),
-            ("prozelan", None),
-            ("vax", None),
-            ("1922", None),
-            ("192", None),
-        ];
-        for (typed, typos) in cases {
-            let found = SearchWord::parse_all(typed)
-                .iter()
-                .map(|word| word.typos(&words))
-                .sum();
-            assert_eq!(typos, found, "{typed}");
-        }
     }
 }

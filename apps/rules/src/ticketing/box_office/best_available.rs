@@ -190,7 +190,7 @@ struct Placement {
 /// How hard it is to fill the gaps that a placement leaves in its run of free seats. Fields are compared in order, and less is
 /// better. A table or a standing area has the default, which is the best value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Gaps {
+pub struct Gaps {
     /// Gaps of one seat. Below [`LEVEL_ORDER_TERMS`], only this field counts.
     lone: u8,
     /// Whether parties of this size could have filled the run exactly, and now cannot.
@@ -203,7 +203,7 @@ struct Gaps {
 
 impl Gaps {
     /// For a party of `size` with `before` and `after` free seats beside it.
-    fn left_by(size: u32, (before, after): (u32, u32), is_packed: bool) -> Self {
+    pub fn left_by(size: u32, (before, after): (u32, u32), is_packed: bool) -> Self {
         let lone = u8::from(before == 1) + u8::from(after == 1);
         if !is_packed {
             return Self {
@@ -226,7 +226,12 @@ impl Gaps {
 
 /// The positions in a run, as seats left free before the party, that include the best one. `central` is the position nearest to the
 /// row's middle.
-fn candidates(size: u32, length: u32, central: u32, is_packed: bool) -> impl Iterator<Item = u32> {
+pub fn candidates(
+    size: u32,
+    length: u32,
+    central: u32,
+    is_packed: bool,
+) -> impl Iterator<Item = u32> {
     let step = match is_packed && length.is_multiple_of(size) {
         true => size,
         false => 1,
@@ -485,32 +490,5 @@ impl<'a> Search<'a> {
         seats
             .filter(|(_, state)| state.is_free())
             .map(|(seat, _)| seat)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_candidates_include_the_best_position_of_every_run() {
-        for is_packed in [false, true] {
-            for (size, length) in (1..=9).flat_map(|size| (size..=40).map(move |it| (size, it))) {
-                let last = length - size;
-                // Twice the position that would centre the party in its row, which may lie outside the run.
-                for ideal in -2..=2 * last as i32 + 2 {
-                    let key = |before: &u32| {
-                        let gaps = Gaps::left_by(size, (*before, last - before), is_packed);
-                        (gaps, (2 * *before as i32).abs_diff(ideal), *before)
-                    };
-                    let central = (ideal.max(0) as u32 / 2).min(last);
-                    assert_eq!(
-                        candidates(size, length, central, is_packed).min_by_key(key),
-                        (0..=last).min_by_key(key),
-                        "{size} in {length} near {central}"
-                    );
-                }
-            }
-        }
     }
 }

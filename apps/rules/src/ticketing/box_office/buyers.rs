@@ -10,14 +10,14 @@ use smallvec::SmallVec;
 use crate::ids::UserId;
 
 #[derive(Debug, Default)]
-pub(super) struct Buyers {
-    buyers: ShardedMap<UserId, Buyer>,
+pub struct Buyers {
+    pub buyers: ShardedMap<UserId, Buyer>,
     /// By hold number: the hold's position in its buyer's list. Stale for unused numbers.
     hold_positions: Vec<u32>,
 }
 
 #[derive(Debug, Default)]
-struct Buyer {
+pub struct Buyer {
     /// Held and sold.
     seats: u32,
     holds: SmallVec<[u32; 4]>,
@@ -27,12 +27,12 @@ struct Buyer {
 
 impl Buyers {
     /// How many seats a buyer holds and owns.
-    pub(super) fn seats_of(&self, buyer: UserId) -> u32 {
+    pub fn seats_of(&self, buyer: UserId) -> u32 {
         self.buyers.get(&buyer).map_or(0, |buyer| buyer.seats)
     }
 
     /// The numbers of a buyer's open holds, in no order.
-    pub(super) fn holds_of(&self, buyer: UserId) -> &[u32] {
+    pub fn holds_of(&self, buyer: UserId) -> &[u32] {
         let buyer = self.buyers.get(&buyer);
         buyer.map_or(&[], |buyer| buyer.holds.as_slice())
     }
@@ -43,7 +43,7 @@ impl Buyers {
         buyer.map_or(&[], |buyer| buyer.sales.as_slice())
     }
 
-    pub(super) fn add_hold(&mut self, buyer: UserId, hold: u32, seats: u32) {
+    pub fn add_hold(&mut self, buyer: UserId, hold: u32, seats: u32) {
         let entry = self.buyers.get_or_insert_with(buyer, Buyer::default);
         entry.seats += seats;
         let position = entry.holds.len() as u32;
@@ -56,7 +56,7 @@ impl Buyers {
     }
 
     /// Removes a hold, and subtracts `seats` from the buyer's count.
-    pub(super) fn remove_hold(&mut self, buyer: UserId, hold: u32, seats: u32) {
+    pub fn remove_hold(&mut self, buyer: UserId, hold: u32, seats: u32) {
         let Some(entry) = self.buyers.get_mut(&buyer) else {
             return;
         };
@@ -110,28 +110,5 @@ impl Buyers {
                         && buyer.sales == counterpart.sales
                 })
             })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn holds_leave_a_long_list_in_any_order() {
-        let buyer = UserId(uuid::Uuid::from_u128(1));
-        let mut buyers = Buyers::default();
-        for hold in 0..100 {
-            buyers.add_hold(buyer, hold, 2);
-        }
-        for hold in (0..100)
-            .step_by(3)
-            .chain((0..100).filter(|hold| hold % 3 != 0))
-        {
-            assert!(buyers.holds_of(buyer).contains(&hold));
-            buyers.remove_hold(buyer, hold, 2);
-            assert!(!buyers.holds_of(buyer).contains(&hold));
-        }
-        assert_eq!((buyers.seats_of(buyer), buyers.buyers.len()), (0, 0));
     }
 }

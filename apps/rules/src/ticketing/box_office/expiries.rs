@@ -18,7 +18,7 @@ type Groups = BTreeMap<(Timestamp, EventId), BTreeSet<u128>>;
 
 /// Works like [`Deadlines`](crate::common::deadlines::Deadlines), with faster inserts.
 #[derive(Debug, Default)]
-pub(super) struct Expiries {
+pub struct Expiries {
     active: Groups,
     suspended: BTreeMap<Uuid, Groups>,
 }
@@ -29,7 +29,7 @@ impl Expiries {
         suspended.unwrap_or(&mut self.active)
     }
 
-    pub(super) fn insert(&mut self, (at, event_id, hold_id): Expiry) {
+    pub fn insert(&mut self, (at, event_id, hold_id): Expiry) {
         let groups = self.groups_of(event_id);
         let holds = match groups.last_entry() {
             Some(last) if *last.key() == (at, event_id) => last.into_mut(),
@@ -38,7 +38,7 @@ impl Expiries {
         holds.insert(hold_id.0.as_u128());
     }
 
-    pub(super) fn remove(&mut self, &(at, event_id, hold_id): &Expiry) {
+    pub fn remove(&mut self, &(at, event_id, hold_id): &Expiry) {
         if let Entry::Occupied(mut holds) = self.groups_of(event_id).entry((at, event_id)) {
             holds.get_mut().remove(&hold_id.0.as_u128());
             if holds.get().is_empty() {
@@ -47,7 +47,7 @@ impl Expiries {
         }
     }
 
-    pub(super) fn first(&self) -> Option<Expiry> {
+    pub fn first(&self) -> Option<Expiry> {
         let (&(at, event_id), holds) = self.active.first_key_value()?;
         Some((at, event_id, HoldId(Uuid::from_u128(*holds.first()?))))
     }
@@ -72,33 +72,5 @@ impl Expiries {
     pub(super) fn agrees_with(&self, recounted: &Self) -> bool {
         let all = self.active.iter().chain(self.suspended.values().flatten());
         BTreeMap::from_iter(all).into_iter().eq(&recounted.active)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    proptest! {
-        #[test]
-        fn holds_expire_in_the_order_of_a_flat_set(
-            steps in prop::collection::vec((any::<bool>(), 0..3_u64, 0..2_u128, 0..4_u32), 0..100),
-        ) {
-            let (mut expiries, mut model) = (Expiries::default(), BTreeSet::new());
-            for (is_insert, at, event, hold) in steps {
-                let [event, hold] = [event, 1 << (42 * hold)].map(Uuid::from_u128);
-                let expiry = (Timestamp::from_millis(at), EventId(event), HoldId(hold));
-                if is_insert {
-                    expiries.insert(expiry);
-                    model.insert(expiry);
-                } else {
-                    expiries.remove(&expiry);
-                    model.remove(&expiry);
-                }
-                prop_assert_eq!(expiries.first(), model.first().copied());
-            }
-        }
     }
 }

@@ -11,11 +11,11 @@
 use super::messages::SeatIndex;
 
 /// Runs of this many seats and more are counted as one length.
-pub(super) const RUN_LENGTH_CAP: u32 = 16;
+pub const RUN_LENGTH_CAP: u32 = 16;
 
 /// The runs of free seats of a row or a section, counted by length.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct FreeRuns {
+pub struct FreeRuns {
     /// Bit `length - 1` is set when `by_length[length - 1]` is not 0.
     length_bits: u16,
     /// Indexed by length minus one.
@@ -26,7 +26,7 @@ const _: () = assert!(RUN_LENGTH_CAP == u16::BITS);
 
 impl FreeRuns {
     /// Counts a run. A length of 0 is ignored.
-    pub(super) fn add(&mut self, length: u32) {
+    pub fn add(&mut self, length: u32) {
         if let Some(bucket) = bucket(length) {
             self.by_length[bucket] += 1;
             self.length_bits |= 1 << bucket;
@@ -34,7 +34,7 @@ impl FreeRuns {
     }
 
     /// Removes a counted run.
-    pub(super) fn remove(&mut self, length: u32) {
+    pub fn remove(&mut self, length: u32) {
         if let Some(bucket) = bucket(length) {
             self.by_length[bucket] -= 1;
             if self.by_length[bucket] == 0 {
@@ -52,13 +52,13 @@ impl FreeRuns {
     }
 
     /// Whether a run may be long enough for a party, judging by the counters.
-    pub(super) fn may_seat(&self, quantity: u32) -> bool {
+    pub fn may_seat(&self, quantity: u32) -> bool {
         self.length_bits >> (quantity.clamp(1, RUN_LENGTH_CAP) - 1) != 0
     }
 
     /// Whether a run may take a party without leaving a single seat beside it: one that it fills, or one
     /// that is longer by two or more.
-    pub(super) fn may_seat_without_orphan(&self, quantity: u32) -> bool {
+    pub fn may_seat_without_orphan(&self, quantity: u32) -> bool {
         let fills = quantity.clamp(1, RUN_LENGTH_CAP) - 1;
         let is_filled = self.length_bits >> fills & 1 == 1;
         is_filled || self.may_seat(quantity.saturating_add(2))
@@ -70,7 +70,7 @@ fn bucket(length: u32) -> Option<usize> {
 }
 
 /// How many free seats lie directly before and after a seat in its row, [`RUN_LENGTH_CAP`] at most each.
-pub(super) fn free_neighbours(
+pub fn free_neighbours(
     is_free: impl Fn(SeatIndex) -> bool,
     row: &std::ops::Range<SeatIndex>,
     seat: SeatIndex,
@@ -82,56 +82,4 @@ pub(super) fn free_neighbours(
         before.take_while(|seat| is_free(*seat)).count() as u32,
         after.take_while(|seat| is_free(*seat)).count() as u32,
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_party_fits_where_a_run_is_long_enough_and_without_an_orphan_where_it_fills_or_leaves_two()
-    {
-        let mut runs = FreeRuns::default();
-        assert!(!runs.may_seat(1) && !runs.may_seat_without_orphan(1));
-        runs.add(3);
-        let fits: Vec<_> = (1..=4).map(|party| runs.may_seat(party)).collect();
-        assert_eq!(fits, [true, true, true, false]);
-        let clean: Vec<_> = (1..=4)
-            .map(|party| runs.may_seat_without_orphan(party))
-            .collect();
-        assert_eq!(clean, [true, false, true, false]);
-    }
-
-    #[test]
-    fn a_length_counts_until_its_last_run_is_removed() {
-        let mut runs = FreeRuns::default();
-        runs.add(2);
-        runs.add(2);
-        runs.remove(2);
-        assert!(runs.may_seat(2));
-        runs.remove(2);
-        assert_eq!(runs, FreeRuns::default());
-    }
-
-    #[test]
-    fn the_longest_lengths_may_seat_any_party() {
-        let mut runs = FreeRuns::default();
-        runs.add(RUN_LENGTH_CAP + 5);
-        assert!(runs.may_seat(RUN_LENGTH_CAP) && runs.may_seat(100));
-        assert!(
-            runs.may_seat_without_orphan(RUN_LENGTH_CAP - 2) && runs.may_seat_without_orphan(100)
-        );
-        runs.remove(RUN_LENGTH_CAP);
-        assert_eq!(runs, FreeRuns::default());
-    }
-
-    #[test]
-    fn neighbours_are_counted_up_to_a_taken_seat_the_rows_end_and_the_bound() {
-        let row = 10..60;
-        let free_but = |taken: SeatIndex| move |seat| seat != taken;
-        assert_eq!(free_neighbours(free_but(10), &row, 13), (2, RUN_LENGTH_CAP));
-        assert_eq!(free_neighbours(free_but(57), &row, 55), (RUN_LENGTH_CAP, 1));
-        assert_eq!(free_neighbours(free_but(0), &row, 59), (RUN_LENGTH_CAP, 0));
-        assert_eq!(free_neighbours(free_but(0), &row, 10), (0, RUN_LENGTH_CAP));
-    }
 }

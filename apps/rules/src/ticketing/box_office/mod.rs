@@ -24,22 +24,26 @@
 pub(crate) mod messages;
 
 mod archival;
-mod best_available;
+pub(crate) mod best_available;
 mod best_available_legacy;
-mod buyers;
+#[doc(hidden)]
+pub(crate) mod buyers;
 mod codes;
 mod draft;
 mod edits;
-mod expiries;
+#[doc(hidden)]
+pub(crate) mod expiries;
 mod extras;
-mod free_runs;
+#[doc(hidden)]
+pub(crate) mod free_runs;
 mod hall_work;
 mod holds;
 mod index;
 mod invariants;
 mod invoices;
 mod layout;
-mod names;
+#[doc(hidden)]
+pub(crate) mod names;
 mod off_sale_seats;
 mod organiser;
 mod places;
@@ -50,7 +54,8 @@ mod query_messages;
 mod replacement;
 mod returns;
 mod sale;
-mod seat;
+#[doc(hidden)]
+pub(crate) mod seat;
 mod sizes;
 mod space;
 mod state;

@@ -12,21 +12,21 @@ use super::messages::{Row, RowSeats, Section};
 
 /// A seat by its row's number in the hall and its place in that row, both from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Position {
-    pub(super) row: u32,
-    pub(super) place: u32,
+pub struct Position {
+    pub row: u32,
+    pub place: u32,
 }
 
 /// The name of a seat. The label "7" and the seventh seat of a numbered row have the same name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum SeatName<'a> {
+pub enum SeatName<'a> {
     Number(u32),
     Text(&'a str),
 }
 
 impl<'a> SeatName<'a> {
     /// Only a positive number without sign or leading zeros counts as a number.
-    pub(super) fn parse(text: &'a str) -> Self {
+    pub fn parse(text: &'a str) -> Self {
         let is_plain = matches!(text.as_bytes().first(), Some(b'1'..=b'9'));
         let number = is_plain.then(|| text.parse().ok()).flatten();
         number.map_or(Self::Text(text), Self::Number)
@@ -40,23 +40,23 @@ impl<'a> SeatName<'a> {
 
 /// The first name of each kind, in the hall's order, that repeats an earlier one.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct DuplicateNames {
-    pub(super) row_in_part: Option<u32>,
-    pub(super) seat_in_row: Option<Position>,
+pub struct DuplicateNames {
+    pub row_in_part: Option<u32>,
+    pub seat_in_row: Option<Position>,
     /// Among the rows that share a name, because seats were added to a row later.
-    pub(super) seat_in_section: Option<Position>,
+    pub seat_in_section: Option<Position>,
 }
 
 /// Each method takes the sections that the index was built from. Edits that add no section keep it valid.
 #[derive(Debug, Default)]
-pub(super) struct Names {
+pub struct Names {
     section_by_name: FixedHashMap<String, u32>,
     /// Parts with the same name form one section.
     section_of_part: Vec<u32>,
     rows: Vec<IndexedRow>,
-    row_keys: Vec<(u32, u32)>,
+    pub row_keys: Vec<(u32, u32)>,
     seat_keys: Vec<(u32, Position)>,
-    pub(super) repeats: DuplicateNames,
+    pub repeats: DuplicateNames,
 }
 
 #[derive(Debug)]
@@ -71,7 +71,7 @@ struct IndexedRow {
 
 impl Names {
     /// The sections may be invalid, but the caller has bounded their number of seats.
-    pub(super) fn new(sections: &[Section]) -> Self {
+    pub fn new(sections: &[Section]) -> Self {
         let row_count = sections.iter().map(|section| section.rows.len()).sum();
         let mut names = Self {
             rows: Vec::with_capacity(row_count),
@@ -140,7 +140,7 @@ impl Names {
         repeat
     }
 
-    pub(super) fn section(&self, name: &str) -> Option<u32> {
+    pub fn section(&self, name: &str) -> Option<u32> {
         self.section_by_name.get(name).copied()
     }
 
@@ -170,7 +170,7 @@ impl Names {
     }
 
     /// The rows of a section with this name, ascending.
-    pub(super) fn rows_named<'a>(
+    pub fn rows_named<'a>(
         &'a self,
         sections: &'a [Section],
         name: (u32, &'a str),
@@ -179,12 +179,7 @@ impl Names {
     }
 
     /// Finds a seat in `row`, or in another row of its section with the same name.
-    pub(super) fn seat(
-        &self,
-        sections: &[Section],
-        row: u32,
-        name: SeatName<'_>,
-    ) -> Option<Position> {
+    pub fn seat(&self, sections: &[Section], row: u32, name: SeatName<'_>) -> Option<Position> {
         let row = self.first_of(row);
         let keys = &self.rows[row as usize].seat_keys;
         if !keys.is_empty() {
@@ -246,83 +241,4 @@ fn find<T: Copy, N: Ord + Hash>(
     equal
         .take_while(move |key| compare(key).is_eq())
         .map(|(_, value)| *value)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn part(name: &str, rows: &[(&str, RowSeats)]) -> Section {
-        let row = |(name, seats): &(&str, RowSeats)| Row {
-            name: (*name).to_owned(),
-            seats: seats.clone(),
-        };
-        Section {
-            name: name.to_owned(),
-            price: 0,
-            rows: rows.iter().map(row).collect(),
-        }
-    }
-
-    fn labels(names: &[&str]) -> RowSeats {
-        RowSeats::Labels(names.iter().map(|name| (*name).to_owned()).collect())
-    }
-
-    #[test]
-    fn seats_that_were_added_to_a_row_are_found_under_its_name() {
-        let sections = [
-            part("A", &[("1", RowSeats::Count(3)), ("2", RowSeats::Count(2))]),
-            part("B", &[("1", labels(&["x", "07"]))]),
-            part("A", &[("1", labels(&["4", "x"]))]),
-        ];
-        let names = Names::new(&sections);
-        let seat = |section, row, seat| {
-            let name = (names.section(section)?, row);
-            let row = names.rows_named(&sections, name).next()?;
-            let found = names.seat(&sections, row, SeatName::parse(seat))?;
-            Some((found.row, found.place))
-        };
-        assert_eq!(seat("A", "1", "3"), Some((0, 2)));
-        assert_eq!(seat("A", "1", "4"), Some((3, 0)));
-        assert_eq!(seat("A", "1", "x"), Some((3, 1)));
-        assert_eq!(seat("B", "1", "07"), Some((2, 1)));
-        for (section, row, name) in [("B", "1", "7"), ("A", "2", "3"), ("A", "2", "01")] {
-            assert_eq!(seat(section, row, name), None, "{section}-{row}-{name}");
-        }
-        assert!(names.rows_named(&sections, (0, "1")).eq([0, 3]));
-        assert_eq!(names.repeats.seat_in_section, None);
-    }
-
-    #[test]
-    fn the_first_repeat_of_each_kind_is_reported() {
-        let sections = [
-            part("A", &[("1", RowSeats::Count(3))]),
-            part("A", &[("1", labels(&["9", "3", "2"]))]),
-            part("B", &[("1", labels(&["a", "b", "b", "a"]))]),
-            part("C", &[("1", labels(&["a"])), ("1", labels(&["b"]))]),
-        ];
-        let repeats = Names::new(&sections).repeats;
-        assert_eq!(repeats.seat_in_section, Some(Position { row: 1, place: 1 }));
-        assert_eq!(repeats.seat_in_row, Some(Position { row: 2, place: 2 }));
-        assert_eq!(repeats.row_in_part, Some(4));
-    }
-
-    #[test]
-    fn names_whose_hashes_collide_stay_distinct() {
-        let row = |number: u32| Row {
-            name: format!("r{}", number.wrapping_mul(2_654_435_761)),
-            seats: RowSeats::Count(1),
-        };
-        let mut sections = [part("A", &[])];
-        sections[0].rows = (0..200_000).map(row).collect();
-        let names = Names::new(&sections);
-        let pairs = names.row_keys.windows(2);
-        let colliding: Vec<_> = pairs.filter(|pair| pair[0].0 == pair[1].0).collect();
-        assert!(!colliding.is_empty());
-        for (_, number) in colliding.concat() {
-            let name = row(number).name;
-            assert!(names.rows_named(&sections, (0, &name)).eq([number]));
-        }
-        assert_eq!(names.repeats.row_in_part, None);
-    }
 }

@@ -6,11 +6,11 @@ use super::messages::SEATS_MAX;
 
 /// A seat's state with the number of its hold or sale: two bits of state, thirty of number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Seat(u32);
+pub struct Seat(u32);
 
 /// A [`Seat`] unpacked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Occupancy {
+pub enum Occupancy {
     Free,
     /// Held by the hold with this number in the event's slab.
     Held(u32),
@@ -21,7 +21,7 @@ pub(super) enum Occupancy {
 }
 
 const NUMBER_BITS: u32 = 30;
-const NUMBER_MASK: u32 = (1 << NUMBER_BITS) - 1;
+pub const NUMBER_MASK: u32 = (1 << NUMBER_BITS) - 1;
 const HELD: u32 = 1 << NUMBER_BITS;
 const SOLD: u32 = 2 << NUMBER_BITS;
 
@@ -29,14 +29,14 @@ const SOLD: u32 = 2 << NUMBER_BITS;
 const _: () = assert!(SEATS_MAX <= NUMBER_MASK as usize);
 
 impl Seat {
-    pub(super) const FREE: Self = Self(0);
+    pub const FREE: Self = Self(0);
     pub(super) const OFF_SALE: Self = Self(3 << NUMBER_BITS);
 
-    pub(super) const fn held(hold: u32) -> Self {
+    pub const fn held(hold: u32) -> Self {
         Self(HELD | (hold & NUMBER_MASK))
     }
 
-    pub(super) const fn sold(sale: u32) -> Self {
+    pub const fn sold(sale: u32) -> Self {
         Self(SOLD | (sale & NUMBER_MASK))
     }
 
@@ -44,7 +44,7 @@ impl Seat {
         self.0 == 0
     }
 
-    pub(super) const fn occupancy(self) -> Occupancy {
+    pub const fn occupancy(self) -> Occupancy {
         let number = self.0 & NUMBER_MASK;
         match self.0 >> NUMBER_BITS {
             0 => Occupancy::Free,
@@ -52,20 +52,5 @@ impl Seat {
             2 => Occupancy::Sold(number),
             _ => Occupancy::OffSale,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_smallest_and_largest_numbers_round_trip() {
-        for number in [0, 1, NUMBER_MASK] {
-            assert_eq!(Seat::held(number).occupancy(), Occupancy::Held(number));
-            assert_eq!(Seat::sold(number).occupancy(), Occupancy::Sold(number));
-        }
-        assert_eq!(Seat::FREE.occupancy(), Occupancy::Free);
-        assert_eq!(size_of::<Seat>(), 4);
     }
 }

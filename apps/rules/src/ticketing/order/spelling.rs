@@ -35,7 +35,7 @@ fn is_typo(one: &[char], other: &[char]) -> bool {
 
 /// Whether `new` names the same venue as `old`: it differs only in case, accents, spaces and punctuation, or by one typo in one
 /// word. Naming a venue for the first time also counts.
-pub(super) fn is_same_venue(old: &str, new: &str) -> bool {
+pub fn is_same_venue(old: &str, new: &str) -> bool {
     let (old_words, new_words) = (words(old), words(new));
     if old.trim().is_empty() || old_words.concat() == new_words.concat() {
         return true;
@@ -44,41 +44,4 @@ pub(super) fn is_same_venue(old: &str, new: &str) -> bool {
     old_words.len() == new_words.len()
         && different.next().is_some_and(|(a, b)| is_typo(a, b))
         && different.next().is_none()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_spelling_is_not_another_venue() {
-        for (old, new) in [
-            ("Tonhalle Zurich", "Tonhalle, Zürich"),
-            ("townhall", "Town Hall"),
-            ("Town hal", "Town hall"),
-            ("Tonw hall", "Town hall"),
-            ("Elbphilharmonnie", "Elbphilharmonie"),
-            ("Большой тиатр", "Большой театр"),
-            ("", "Town hall"),
-        ] {
-            assert!(is_same_venue(old, new), "{old} and {new}");
-        }
-    }
-
-    #[test]
-    fn another_hall_number_or_word_is_another_venue() {
-        for (old, new) in [
-            ("Hall A", "Hall B"),
-            ("Studio 1001", "Studio 1002"),
-            ("Saal VII", "Saal VIII"),
-            ("East stage", "West stage"),
-            ("Old Hall", "New Hall"),
-            ("Arena", "Arena Annex"),
-            ("Park Hall", "Dark Mall"),
-            ("東京国際会館", "東京国立会館"),
-            ("Town hall", ""),
-        ] {
-            assert!(!is_same_venue(old, new), "{old} and {new}");
-        }
-    }
 }

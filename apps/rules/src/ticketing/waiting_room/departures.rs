@@ -1,7 +1,7 @@
 //! Counts the entries that have left, by rank, in a Fenwick tree. Recording one and counting a range cost O(log n).
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct DepartedRanks {
+pub struct DepartedRanks {
     /// `sums[i]` counts the departures among the `lowest_bit(i + 1)` ranks that end at rank `i`.
     sums: Vec<u32>,
 }
@@ -18,7 +18,7 @@ impl DepartedRanks {
     }
 
     /// Appends the rank of a new waiting entry.
-    pub(super) fn push(&mut self) {
+    pub fn push(&mut self) {
         let number = self.sums.len() + 1;
         let mut sum = 0;
         let mut child = number - 1;
@@ -30,7 +30,7 @@ impl DepartedRanks {
     }
 
     /// Notes that the entry with this rank has left.
-    pub(super) fn leave(&mut self, rank: u32) {
+    pub fn leave(&mut self, rank: u32) {
         let mut number = rank as usize + 1;
         while let Some(sum) = self.sums.get_mut(number - 1) {
             *sum += 1;
@@ -39,7 +39,7 @@ impl DepartedRanks {
     }
 
     /// How many of the ranks before this one have left.
-    pub(super) fn before(&self, rank: u32) -> u32 {
+    pub fn before(&self, rank: u32) -> u32 {
         let mut number = (rank as usize).min(self.sums.len());
         let mut sum = 0;
         while number > 0 {
@@ -47,38 +47,5 @@ impl DepartedRanks {
             number -= lowest_bit(number);
         }
         sum
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ranges_are_counted_as_a_list_would() {
-        let mut tree = DepartedRanks::default();
-        let mut list: Vec<bool> = Vec::new();
-        for step in 0u32..600 {
-            tree.push();
-            list.push(false);
-            if step % 3 == 1 {
-                let rank = (step * 7) % (step + 1);
-                if !list[rank as usize] {
-                    tree.leave(rank);
-                    list[rank as usize] = true;
-                }
-            }
-            let rank = (step * 5) % (step + 2);
-            let expected = list
-                .iter()
-                .take(rank as usize)
-                .filter(|has_left| **has_left)
-                .count();
-            assert_eq!(
-                tree.before(rank),
-                expected as u32,
-                "step {step}, rank {rank}"
-            );
-        }
     }
 }

@@ -34,7 +34,8 @@ pub mod lottery;
 
 mod admission;
 mod archival;
-mod departures;
+#[doc(hidden)]
+pub(crate) mod departures;
 mod entries;
 mod index;
 mod invariants;
