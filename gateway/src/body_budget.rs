@@ -111,13 +111,15 @@ impl BodyBudget {
             Lane::Staff => (&self.staff_parsed, STAFF_THREADS_MAX),
             Lane::Public => (&self.public_parsed, PUBLIC_THREADS_MAX),
         };
-        pool.reserve(kib(bytes).max(pool.kib / threads), RESERVE_TIMEOUT).await
+        pool.reserve(kib(bytes).max(pool.kib / threads), RESERVE_TIMEOUT)
+            .await
     }
 
     /// Reserves memory for decoding an upload. Only the decoder knows the real size, so an estimate above the pool reserves the whole pool.
     pub async fn reserve_decode(&self, bytes: usize) -> Result<Reservation, Failure> {
         let pool = &self.staff_parsed;
-        pool.reserve(kib(bytes).min(pool.kib), RESERVE_TIMEOUT).await
+        pool.reserve(kib(bytes).min(pool.kib), RESERVE_TIMEOUT)
+            .await
     }
 }
 

@@ -61,7 +61,8 @@ impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
             generations.young_bytes -= (self.bytes_of)(&replaced);
         }
         let bytes = (self.bytes_of)(&value);
-        if generations.young.len() >= self.generation_entries_max || generations.young_bytes + bytes > self.generation_bytes_max
+        if generations.young.len() >= self.generation_entries_max
+            || generations.young_bytes + bytes > self.generation_bytes_max
         {
             generations.old = std::mem::take(&mut generations.young);
             generations.young_bytes = 0;

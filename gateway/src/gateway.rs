@@ -327,16 +327,23 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
     }));
     let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&REVOCATIONS, |_| async move {
-        task_shared.connections.close_revoked(&task_shared.identity).await;
+        task_shared
+            .connections
+            .close_revoked(&task_shared.identity)
+            .await;
     }));
     let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&ISOLATION, |_| async move {
         let is_isolated = || task_shared.hub.has_stale_feed() && task_shared.is_cut_off();
-        task_shared.connections.close_when_isolated(is_isolated).await;
+        task_shared
+            .connections
+            .close_when_isolated(is_isolated)
+            .await;
     }));
     let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&LOAD, |_| async move {
-        task_shared.connections
+        task_shared
+            .connections
             .keep_reporting_load(&task_shared.grid.client, &task_shared.metrics.served)
             .await;
     }));

@@ -119,7 +119,11 @@ impl Observer for TornMessageLister {
 }
 
 /// An entry's messages from `sender`, up to the number `last`, in order.
-fn messages_delivered_by(entry: Option<&Bytes>, sender: PartitionId, last: u64) -> Vec<SentMessage> {
+fn messages_delivered_by(
+    entry: Option<&Bytes>,
+    sender: PartitionId,
+    last: u64,
+) -> Vec<SentMessage> {
     let entry = entry.and_then(|bytes| Entry::decode(bytes).ok());
     let mut messages = Vec::new();
     for delivery in entry.into_iter().flat_map(|entry| entry.deliveries) {

@@ -65,7 +65,10 @@ impl ArchiveKey {
     pub fn of(ticket_key: &[u8; 32]) -> Self {
         let length_is_valid = "as long as a hash";
         let root = Salt::new(HKDF_SHA256, &[]).extract(ticket_key);
-        let secret = Prk::from(root.expand(&[KEY_CONTEXT], HKDF_SHA256).expect(length_is_valid));
+        let secret = Prk::from(
+            root.expand(&[KEY_CONTEXT], HKDF_SHA256)
+                .expect(length_is_valid),
+        );
         let mut hash = [0; 32];
         let id = secret.expand(&[ID_CONTEXT], HKDF_SHA256);
         id.and_then(|id| id.fill(&mut hash)).expect(length_is_valid);

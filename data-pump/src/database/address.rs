@@ -150,7 +150,9 @@ impl Address {
 
 async fn session_id(connection: &mut PgConnection) -> Result<String, sqlx::Error> {
     // Avoid a prepared statement: behind a pooler it would leak to other clients.
-    let row = sqlx::raw_sql(SESSION_ID_QUERY).fetch_one(connection).await?;
+    let row = sqlx::raw_sql(SESSION_ID_QUERY)
+        .fetch_one(connection)
+        .await?;
     row.try_get(0)
 }
 

@@ -178,7 +178,11 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
 }
 
 /// Restarts the server whenever it dies, until a stop is requested.
-fn supervise(spec: &ServerSpec, mut child: Child, stopped: &Receiver<()>) -> Result<(), DatabaseError> {
+fn supervise(
+    spec: &ServerSpec,
+    mut child: Child,
+    stopped: &Receiver<()>,
+) -> Result<(), DatabaseError> {
     let mut sessions = Sessions::default();
     let mut writeback = Writeback::default();
     loop {

@@ -170,7 +170,9 @@ async fn write_lines(
         }
         covered_index = slice.upto_index.min(upto.index);
         chunks
-            .line(&HistoryLine::Covered { index: covered_index })
+            .line(&HistoryLine::Covered {
+                index: covered_index,
+            })
             .await?;
         chunks.flush().await?;
     }

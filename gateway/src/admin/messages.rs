@@ -62,7 +62,9 @@ pub(super) async fn undecodable(shared: SharedState) -> HttpResult {
     let found = grid.layout.iter().map(async |partition| {
         let response = grid.query(partition, DomainQuery::Unread, Read::Stale, deadline);
         match response.await.ok()?.0 {
-            Answer::Unread(unread) if !unread.is_empty() => Some(UndecodableMessages { partition, unread }),
+            Answer::Unread(unread) if !unread.is_empty() => {
+                Some(UndecodableMessages { partition, unread })
+            }
             _ => None,
         }
     });

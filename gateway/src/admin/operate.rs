@@ -65,7 +65,10 @@ pub(super) fn node_id(text: &str) -> Result<NodeId, Failure> {
 }
 
 /// Parses the target replica: the partition from the path, and the node from the body.
-async fn parse_replica(partition: &str, body: http::Body) -> Result<(PartitionId, NodeId), Failure> {
+async fn parse_replica(
+    partition: &str,
+    body: http::Body,
+) -> Result<(PartitionId, NodeId), Failure> {
     let partition = http::partition(partition)?;
     let Target { node } = body.json().await?;
     Ok((partition, node))

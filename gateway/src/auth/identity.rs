@@ -377,7 +377,7 @@ impl Identity {
     }
 
     /// The issue time for a user's new token: now, or the next second that no revocation covers.
-    pub fn issuing_at_s(&self, user: UserId) -> u64 {
+    pub fn next_issue_time_s(&self, user: UserId) -> u64 {
         let now_s = now_s();
         let is_unrevoked = |at_s: &u64| !self.revocations.is_revoked_at(user.0, *at_s);
         (now_s..now_s + ISSUED_AHEAD_S_MAX)
@@ -461,7 +461,7 @@ impl Identity {
         newest_issued_at_s: u64,
     ) -> Result<u64, Failure> {
         // Only an account's tokens are issued ahead of the clock.
-        let ahead_s = self.sessions.as_ref().map(|_| self.issuing_at_s(user));
+        let ahead_s = self.sessions.as_ref().map(|_| self.next_issue_time_s(user));
         let times = (now_s(), newest_issued_at_s.max(ahead_s.unwrap_or(0)));
         Ok(self.revocations.revoke(grid, user, times).await?)
     }

@@ -426,7 +426,11 @@ impl Call {
         let (place, json, path) = match sent {
             RawRequest::Query(uri) => {
                 query = query_as_json(uri.query());
-                (Place::Query, query.as_str(), self.named_path_values(path_values))
+                (
+                    Place::Query,
+                    query.as_str(),
+                    self.named_path_values(path_values),
+                )
             }
             RawRequest::Body(json) => (Place::Body, json, self.named_path_values(path_values)),
             RawRequest::Data(json) => (Place::Data, json, Vec::new()),

@@ -56,8 +56,12 @@ fn unit_topic(entity: &Address) -> Topic {
 }
 
 fn possible_topics(ungrouped: Option<&Address>) -> Vec<Topic> {
-    let both =
-        ungrouped.map(|ungrouped| vec![unit_topic(ungrouped), unit_topic(&ungrouped.clone().into_grouped())]);
+    let both = ungrouped.map(|ungrouped| {
+        vec![
+            unit_topic(ungrouped),
+            unit_topic(&ungrouped.clone().into_grouped()),
+        ]
+    });
     both.unwrap_or_default()
 }
 
@@ -99,12 +103,15 @@ impl Session {
             } => {
                 let resume = ResumeRequest { from, epoch };
                 let possible_topics = possible_topics(entity.as_deref());
-                let watch_call = entity.map(|entity| subscription(&self.shared, *entity, &self.caller));
+                let watch_call =
+                    entity.map(|entity| subscription(&self.shared, *entity, &self.caller));
                 let watch_call = match watch_call.transpose() {
                     Ok(watch_call) => watch_call,
                     Err(failure) => return self.reject(kind, envelope.id, failure),
                 };
-                let topic = watch_call.as_ref().map_or(topic, |watch_call| unit_topic(&watch_call.to));
+                let topic = watch_call
+                    .as_ref()
+                    .map_or(topic, |watch_call| unit_topic(&watch_call.to));
                 self.handle_topic_request(TopicRequest {
                     id: envelope.id.map(Box::from),
                     topic: topic.of(self.caller.user.0),
@@ -161,7 +168,12 @@ impl Session {
         }
     }
 
-    fn start_waiting_take(&mut self, envelope: &Envelope<'_>, call_message: CallMessage<'_>, bytes: usize) {
+    fn start_waiting_take(
+        &mut self,
+        envelope: &Envelope<'_>,
+        call_message: CallMessage<'_>,
+        bytes: usize,
+    ) {
         let failure = if bytes > call_message.call.bytes_max {
             let text = format!("a take has at most {} bytes", call_message.call.bytes_max);
             Failure::new(ErrorCode::MessageTooLarge, text)
@@ -264,7 +276,11 @@ impl Session {
             id: retry.id,
             topic: unit_topic(&retry.watch_call.to),
             possible_topics: Vec::new(),
-            options: Some(SubscribeOptions::Entity(retry.pace, Some(retry.watch_call), retry.resume)),
+            options: Some(SubscribeOptions::Entity(
+                retry.pace,
+                Some(retry.watch_call),
+                retry.resume,
+            )),
         });
         self.resume_topic_requests();
     }

@@ -225,7 +225,11 @@ fn traced<'a>(
 }
 
 /// Like [`begin`], but first checks the fields that were sent where the call does not read them, such as outside `data`.
-fn check_fields_and_begin<'a>(shared: &'a Arc<Shared>, caller: Caller, call: &'a OwnedCall) -> Work<'a> {
+fn check_fields_and_begin<'a>(
+    shared: &'a Arc<Shared>,
+    caller: Caller,
+    call: &'a OwnedCall,
+) -> Work<'a> {
     Box::pin(async move {
         let (message, key) = (call.message(), call.key());
         for fields in &call.unread_fields {

@@ -37,7 +37,7 @@ pub fn gzip(bytes: &[u8]) -> Option<Bytes> {
 }
 
 /// Whether `Accept-Encoding` allows gzip.
-pub fn takes_gzip(request: &HeaderMap) -> bool {
+pub fn accepts_gzip(request: &HeaderMap) -> bool {
     let values = request.get_all(header::ACCEPT_ENCODING).iter();
     values
         .filter_map(|value| value.to_str().ok())
@@ -77,7 +77,7 @@ impl File {
 
     /// Responds with the file, or with 304 if the browser has it cached. `version` is the content hash in the URL.
     pub fn answer(&self, request: &HeaderMap, version: Option<&str>) -> Response {
-        let gzipped = match takes_gzip(request) {
+        let gzipped = match accepts_gzip(request) {
             true => self.gzipped.get_or_init(|| gzip(&self.bytes)).as_ref(),
             false => None,
         };
@@ -92,7 +92,10 @@ impl File {
         let has_body = response.status() == StatusCode::OK;
         let headers = response.headers_mut();
         if has_body {
-            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(self.content_type));
+            headers.insert(
+                header::CONTENT_TYPE,
+                HeaderValue::from_static(self.content_type),
+            );
         }
         if has_body && gzipped.is_some() {
             headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));

@@ -59,7 +59,7 @@ const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
     ),
 ];
 
-pub fn no_file() -> Response {
+pub fn file_not_found() -> Response {
     Problem::from(Failure::not_found("there is no such file")).into_response()
 }
 
@@ -86,7 +86,7 @@ pub(crate) fn platform_pages(files: &WebFiles) -> Router<Arc<Shared>> {
             };
             let policy = content_security_policy(None, "");
             let serve = |file: &File| with_security_headers(file.answer(&headers, None), &policy);
-            Ok::<_, Problem>(files.get(name).map_or_else(no_file, serve))
+            Ok::<_, Problem>(files.get(name).map_or_else(file_not_found, serve))
         },
     );
     Router::new()

@@ -107,10 +107,11 @@ impl Access {
         user: UserId,
         name: &str,
     ) -> Result<Self, Failure> {
-        let (cached_unit, space) = match cached(shared, name).filter(|(cached_unit, _)| cached_unit.is_recent()) {
-            Some(found) => found,
-            None => Box::pin(fetch(shared, name)).await?,
-        };
+        let (cached_unit, space) =
+            match cached(shared, name).filter(|(cached_unit, _)| cached_unit.is_recent()) {
+                Some(found) => found,
+                None => Box::pin(fetch(shared, name)).await?,
+            };
         let caller = spaces::Caller {
             roles: Roles::from_iter([Role::Anyone, Role::User, Role::Admin]),
             own_roles: Vec::new(),

@@ -74,7 +74,11 @@ impl dyn EventCodec {
     }
 
     /// Serialises an event of a deployed unit or of the application.
-    pub(super) fn ring_event(&self, change: &dyn AnyChange, context: EventContext) -> Option<RingEvent> {
+    pub(super) fn ring_event(
+        &self,
+        change: &dyn AnyChange,
+        context: EventContext,
+    ) -> Option<RingEvent> {
         let Some(units::Change::Event(event)) = change.as_unit_change() else {
             return self.encode(change, context);
         };

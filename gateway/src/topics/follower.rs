@@ -107,7 +107,8 @@ impl Hub {
                 Err(FeedError::Stopped) => {}
                 // The cursor came from a faster replica. This one will catch up shortly, so subscribers need not resume.
                 Err(FeedError::CursorAhead)
-                    if may_still_catch_up(*cursor_ahead_since.get_or_insert_with(Instant::now)) => {}
+                    if may_still_catch_up(*cursor_ahead_since.get_or_insert_with(Instant::now)) => {
+                }
                 Err(error @ (FeedError::CursorTooOld | FeedError::CursorAhead)) => {
                     tracing::warn!(%partition, %error, "this node's feed restarts; its subscribers resume");
                     // With serial 0, no key counts as confirmed.

@@ -84,7 +84,8 @@ impl Signals {
             .iter_mut()
             .filter(|(_, counts)| counts.used < counts.raised);
         // Round robin: `false` sorts first, so this prefers the first partition after `latest`.
-        let (&partition, counts) = signalled.min_by_key(|(partition, _)| Some(**partition) <= latest)?;
+        let (&partition, counts) =
+            signalled.min_by_key(|(partition, _)| Some(**partition) <= latest)?;
         counts.used += 1;
         state.latest = Some(partition);
         state.running_turns += 1;

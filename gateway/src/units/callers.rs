@@ -90,7 +90,9 @@ pub(crate) async fn charge(
         ..failure
     };
     let one = usage(Meter::UnitCommands, 1, limits.quota_commands);
-    let command = quotas::charge(shared, caller, one).await.map_err(add_advice)?;
+    let command = quotas::charge(shared, caller, one)
+        .await
+        .map_err(add_advice)?;
     if input_bytes > FREE_BYTES {
         let bytes = usage(
             Meter::UnitCommandBytes,

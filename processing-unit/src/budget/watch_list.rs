@@ -38,7 +38,9 @@ impl WatchList {
     ) -> Vec<(Uuid, (u64, u64))> {
         let sizes = self.0.keys().map(|entity| (*entity, measure(*entity)));
         let mut sizes: Vec<_> = sizes.filter(|(_, (bytes, _))| *bytes > 0).collect();
-        sizes.sort_by_key(|(_, (bytes, budget_bytes))| Reverse(used_millionths(*bytes, *budget_bytes)));
+        sizes.sort_by_key(|(_, (bytes, budget_bytes))| {
+            Reverse(used_millionths(*bytes, *budget_bytes))
+        });
         sizes.truncate(limit);
         sizes
     }

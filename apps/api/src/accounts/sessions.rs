@@ -80,7 +80,7 @@ pub(super) fn tokens(
     let roles = [BIDDER].into_iter().chain(given);
     let roles = roles.map(|role| role.name.to_owned()).collect();
     let rights = (roles, account.is_verified(key.session_id));
-    let issued_at_s = shared.identity.issuing_at_s(user).max(not_before_s);
+    let issued_at_s = shared.identity.next_issue_time_s(user).max(not_before_s);
     let (owner, session, secret) = (
         key.user.0.simple(),
         key.session_id.simple(),

@@ -98,7 +98,7 @@ pub(super) async fn set_roles(
     let (roles, by) = (sent.roles, context.by.user());
     store::submit_once(grid, key, user, AccountCommand::SetRoles { roles, by }).await?;
     // A retry completes an interrupted revocation. Each one reaches a second further, so a burst of them would lock the user out.
-    let is_just_revoked = identity.issuing_at_s(user) > now().as_millis() / 1_000;
+    let is_just_revoked = identity.next_issue_time_s(user) > now().as_millis() / 1_000;
     if !(is_unchanged && is_just_revoked) {
         identity.revoke_all(grid, user, 0).await?;
     }

@@ -27,7 +27,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use gateway::connection::http::Problem;
 use gateway::pages::file::File;
-use gateway::pages::{PERMISSIONS_POLICY, content_security_policy, no_file, with_security_headers};
+use gateway::pages::{
+    PERMISSIONS_POLICY, content_security_policy, file_not_found, with_security_headers,
+};
 use gateway::{ErrorCode, Failure, Shared, WebFiles};
 use grid_config::{BrandingSettings, VideoOrigins};
 use parking_lot::Mutex;
@@ -119,14 +121,16 @@ impl Pages {
         let (owner, tag) = owned.unzip();
         let site = self.site();
         let file = site.file(name, owner);
-        file.map_or_else(no_file, |file| self.answer(file, request, tag.or(version)))
+        file.map_or_else(file_not_found, |file| {
+            self.answer(file, request, tag.or(version))
+        })
     }
 
     /// Serves a page, with its link preview card if one is available in time.
     async fn page(&self, shared: &Shared, main: &str, uri: &Uri, request: &HeaderMap) -> Response {
         let site = self.site();
         let Some(plain) = site.file(main, None) else {
-            return no_file();
+            return file_not_found();
         };
         let origin = || sharing::origin(&shared.settings, uri, request);
         let with_card = match Subject::of(uri).and_then(|subject| Some((subject, origin()?))) {
@@ -153,7 +157,7 @@ impl Pages {
 
     async fn sitemap(&self, shared: &Shared, uri: &Uri, request: &HeaderMap) -> Response {
         let Some(origin) = sharing::origin(&shared.settings, uri, request) else {
-            return no_file();
+            return file_not_found();
         };
         let Some(file) = self.sharing.sitemap(shared, &origin).await else {
             let text = "the sitemap is not ready: try again later";

@@ -152,7 +152,14 @@ async fn run(
             queue_health.refresh(&outbox.progress);
             scheduler.succeeded();
         }
-        scan(&client, &outbox, &mut queues, &mut last_queued, &mut restore_hold).await;
+        scan(
+            &client,
+            &outbox,
+            &mut queues,
+            &mut last_queued,
+            &mut restore_hold,
+        )
+        .await;
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
         queues.start_due(|queue, job_id, job_state| {
             let job = client.job(job_id.0, job_id.1)?;

@@ -225,7 +225,9 @@ impl Comparison {
         let unlisted_rows = std::mem::take(&mut self.unlisted_rows);
         let mut is_explained = vec![false; unlisted_rows.len()];
         for hole in &self.holes {
-            let moved = unlisted_rows.iter().position(|row| self.belongs_in(row, hole));
+            let moved = unlisted_rows
+                .iter()
+                .position(|row| self.belongs_in(row, hole));
             if let Some(number) = moved {
                 is_explained[number] = true;
             }

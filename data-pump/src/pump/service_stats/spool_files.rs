@@ -110,7 +110,12 @@ pub(super) fn create(folder: &Path, id: Uuid, content: &[u8]) -> io::Result<()> 
 }
 
 /// Each writer has one name for its partial file, so that crashes leave no more than one.
-fn create_via_temp_file(folder: &Path, id: Uuid, content: &[u8], temp_file: &str) -> io::Result<()> {
+fn create_via_temp_file(
+    folder: &Path,
+    id: Uuid,
+    content: &[u8],
+    temp_file: &str,
+) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     if is_full(folder)? {
         return Err(io::Error::other("the folder is at its size limit"));

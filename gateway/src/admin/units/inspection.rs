@@ -43,7 +43,11 @@ pub(super) async fn resolve_address(
         return Ok(ungrouped);
     }
     let grouped = ungrouped.clone().into_grouped();
-    let is_grouped = match shared.units.is_grouped(&shared.grid, &ungrouped, since).await? {
+    let is_grouped = match shared
+        .units
+        .is_grouped(&shared.grid, &ungrouped, since)
+        .await?
+    {
         Some(is_grouped) => is_grouped,
         // A forced deployment may have dropped the type, and left its entities.
         None => read_entity(shared, &grouped).await?.is_some(),
@@ -126,7 +130,8 @@ async fn details(shared: &Shared, query: Query) -> Result<Option<Box<EntityDetai
 pub(super) async fn entity(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
     check_feature_level(&shared)?;
     let [entity, paging @ ..] = parameters(&uri, ["entity", "prefix", "after", "limit"])?;
-    let address = resolve_address(&shared, &unit, &entity.unwrap_or_default(), Instant::now()).await?;
+    let address =
+        resolve_address(&shared, &unit, &entity.unwrap_or_default(), Instant::now()).await?;
     let query = match paging {
         [None, None, None] => Query::Entity { key: address.key },
         // Below the feature level of large units, every entity fits into one page.
@@ -171,7 +176,11 @@ pub(super) async fn failed(shared: SharedState, Path(unit): Path<String>, uri: U
     check_feature_level(&shared)?;
     let [entity, after] = parameters(&uri, ["entity", "after"])?;
     let entity_key = match entity {
-        Some(entity) => Some(resolve_address(&shared, &unit, &entity, Instant::now()).await?.key),
+        Some(entity) => Some(
+            resolve_address(&shared, &unit, &entity, Instant::now())
+                .await?
+                .key,
+        ),
         None => None,
     };
     let first = match after {

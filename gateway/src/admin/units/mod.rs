@@ -62,9 +62,15 @@ fn has_large_units(shared: &Shared) -> bool {
 }
 
 /// Sends a query to every partition. Returns the answers with their partitions' numbers, and the unreachable partitions.
-async fn query_all(shared: &Shared, query_for_home: impl Fn(Uuid) -> Query) -> (Vec<(u32, Answer)>, Vec<u32>) {
+async fn query_all(
+    shared: &Shared,
+    query_for_home: impl Fn(Uuid) -> Query,
+) -> (Vec<(u32, Answer)>, Vec<u32>) {
     let query_one = |home: &Uuid| {
-        tokio::time::timeout(PARTITION_TIMEOUT, query_latest(&shared.grid, query_for_home(*home)))
+        tokio::time::timeout(
+            PARTITION_TIMEOUT,
+            query_latest(&shared.grid, query_for_home(*home)),
+        )
     };
     let (mut answers, mut unreachable) = (Vec::new(), Vec::new());
     for (partition, result) in (0..).zip(join_all(shared.units.homes.iter().map(query_one)).await) {

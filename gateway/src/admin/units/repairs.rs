@@ -22,7 +22,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::changes::{check_operator, execute, refused};
-use super::inspection::{resolve_address, check_feature_level, read_entity};
+use super::inspection::{check_feature_level, read_entity, resolve_address};
 use super::require_deployed;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;

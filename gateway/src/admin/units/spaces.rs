@@ -260,5 +260,7 @@ pub(super) async fn bulk(
     operator.require_manager(MANAGERS_ONLY)?;
     let request: Bulk = body.json_with_values().await?;
     let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
-    request.run(&shared, &access, operator.requester().key).await
+    request
+        .run(&shared, &access, operator.requester().key)
+        .await
 }

@@ -145,7 +145,8 @@ impl KeySource {
         loop {
             self.fetch_unless_recent(self.refresh_interval_min).await;
             let fetched_at = Instant::now();
-            while fetched_at.elapsed() < job.retry_pause(retry_max).unwrap_or(self.refresh_interval) {
+            while fetched_at.elapsed() < job.retry_pause(retry_max).unwrap_or(self.refresh_interval)
+            {
                 tokio::time::sleep(CHECK_INTERVAL).await;
             }
         }

@@ -280,7 +280,8 @@ impl Verifier {
             return Ok(cached.caller);
         }
         // Boxed, so that the rarely needed key fetch does not enlarge every request's future.
-        let (caller, profile) = Box::pin(self.verify_uncached(token, now_s, unit_role_sets)).await?;
+        let (caller, profile) =
+            Box::pin(self.verify_uncached(token, now_s, unit_role_sets)).await?;
         let verified = Verified {
             caller,
             profile,

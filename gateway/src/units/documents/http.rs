@@ -59,7 +59,10 @@ pub(crate) fn openapi(manifest: &Manifest, version: u32) -> Value {
         }
         for item in pages::callable_indexes(entity) {
             let path = format!("/v1/units/{unit}/{}/{}", entity.name, item.item.name);
-            paths.insert(path, json!({"get": find_operation(entity, item, &mut schemas)}));
+            paths.insert(
+                path,
+                json!({"get": find_operation(entity, item, &mut schemas)}),
+            );
         }
         for item in items(entity, Kind::Webhook) {
             let kind = format!("{unit}.{}.{}", entity.name, item.item.name);
@@ -98,7 +101,12 @@ pub(super) fn parameter(name: &str) -> Value {
 }
 
 /// The parts of an operation that do not depend on its input.
-fn base_operation(id: &str, entity: &EntityManifest, handler: &ItemManifest, output: &Value) -> Value {
+fn base_operation(
+    id: &str,
+    entity: &EntityManifest,
+    handler: &ItemManifest,
+    output: &Value,
+) -> Value {
     let mut security = vec![json!({"trusted": []}), json!({"token": []})];
     security.extend(is_public(handler).then(|| json!({})));
     let mut operation = json!({

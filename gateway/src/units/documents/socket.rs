@@ -93,7 +93,12 @@ fn timestamp() -> Value {
 }
 
 impl Parts {
-    fn add_call(&mut self, entity: &EntityManifest, handler: &ItemManifest, address_schema: &Value) {
+    fn add_call(
+        &mut self,
+        entity: &EntityManifest,
+        handler: &ItemManifest,
+        address_schema: &Value,
+    ) {
         let base = format!("{}.{}", entity.name, handler.item.name);
         let is_command = handler.item.kind == Kind::Command;
         let kind = if is_command { "command" } else { "query" };
@@ -139,7 +144,12 @@ impl Parts {
         self.requests.insert(name, message);
     }
 
-    fn add_subscription(&mut self, entity: &EntityManifest, watch: &ItemManifest, address_schema: &Value) {
+    fn add_subscription(
+        &mut self,
+        entity: &EntityManifest,
+        watch: &ItemManifest,
+        address_schema: &Value,
+    ) {
         let fields = |kind: &str| json!({"type": {"const": kind}, "id": id(), "topic": {"const": TOPIC}, "entity": address_schema});
         let mut subscribe = fields("subscribe");
         subscribe["from"] = cursor();

@@ -110,7 +110,10 @@ async fn serve(
     };
     let (found, missing_partitions) = fill_page(&context, &cached_unit, find).await?;
     cached_unit.count(Kind::Query, &Outcome::Done(Json::null()), 0);
-    Ok(Partial::new(page_of(found, &request_fields.cursor_tag()), missing_partitions))
+    Ok(Partial::new(
+        page_of(found, &request_fields.cursor_tag()),
+        missing_partitions,
+    ))
 }
 
 fn rejection(outcome: Outcome, find: &Find) -> Failure {
@@ -121,7 +124,11 @@ fn rejection(outcome: Outcome, find: &Find) -> Failure {
 }
 
 /// Adds the request's conditions to a query for all rows, and checks it as the partitions will.
-fn add_conditions(cached_unit: &CachedUnit, unfiltered: &Find, request_fields: &UnitFind) -> Result<Find, Failure> {
+fn add_conditions(
+    cached_unit: &CachedUnit,
+    unfiltered: &Find,
+    request_fields: &UnitFind,
+) -> Result<Find, Failure> {
     cached_unit.require_unit()?;
     let (entity_index, entity) = cached_unit
         .interface
@@ -132,7 +139,10 @@ fn add_conditions(cached_unit: &CachedUnit, unfiltered: &Find, request_fields: &
         .map_err(|outcome| rejection(outcome, unfiltered))?;
     let find = Find {
         prefix: request_fields.prefix.clone().unwrap_or_default(),
-        range: request_fields.range((&cached_unit.manifest.entities[entity_index], item), unfiltered.caller)?,
+        range: request_fields.range(
+            (&cached_unit.manifest.entities[entity_index], item),
+            unfiltered.caller,
+        )?,
         ..unfiltered.clone()
     };
     find.plan(entity)

@@ -149,7 +149,11 @@ impl UnitFind {
         (entity, item): (&EntityManifest, &Item),
         caller: Option<Uuid>,
     ) -> Result<Range, Failure> {
-        let field = |position_in_index: usize| match item.index.as_ref().map(|index| index.fields.get(position_in_index)) {
+        let field = |position_in_index: usize| match item
+            .index
+            .as_ref()
+            .map(|index| index.fields.get(position_in_index))
+        {
             None => ("id", FieldType::Text),
             Some(Some(field)) => (
                 field.path.as_str(),
@@ -163,7 +167,8 @@ impl UnitFind {
             .filter(|_| is_own)
             .map(|id| Operand::Unquoted(id.to_string()));
         let equal = own.iter().chain(self.equal.iter().flatten()).enumerate();
-        let equal = equal.map(|(position_in_index, operand)| operand.value(field(position_in_index)));
+        let equal =
+            equal.map(|(position_in_index, operand)| operand.value(field(position_in_index)));
         let equal = equal.collect::<Result<Vec<_>, _>>()?;
         let next = field(equal.len());
         let after = self.after.as_deref().map(|cursor| {

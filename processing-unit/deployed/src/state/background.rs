@@ -263,7 +263,10 @@ impl Units {
         let fuel = self.with_unit(entry, &name, |context| {
             let fuel = STEP_FUEL + context.step(step).unwrap_or(0);
             let rate = context.unit.limits.background_share();
-            context.unit.background_share.spend(now, fuel, rate, busy_shares);
+            context
+                .unit
+                .background_share
+                .spend(now, fuel, rate, busy_shares);
             let pace = match step.action {
                 StepKind::Sweep(_) | StepKind::Reindex if context.entry.has_large_units() => {
                     &mut context.unit.maintenance.sweep_share

@@ -41,7 +41,10 @@ impl UnitContext<'_> {
             };
             self.unit.reset_sweep(Some(purpose));
         }
-        for received in std::mem::take(&mut self.unit.legacy_failures).into_iter().rev() {
+        for received in std::mem::take(&mut self.unit.legacy_failures)
+            .into_iter()
+            .rev()
+        {
             match discard {
                 true => self.acknowledge(&received),
                 false => self.unit.inbox.push_front(received),

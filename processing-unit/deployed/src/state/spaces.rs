@@ -51,7 +51,9 @@ impl UnitContext<'_> {
         self.unit.fuel += fuel;
         // Ordinary commands are short, so they count only towards a share that an operator has set.
         if limits.call_share.is_some() || fuel > LONG_COMMAND_FUEL {
-            self.unit.command_share.spend(now, fuel, limits.call_share(), 0);
+            self.unit
+                .command_share
+                .spend(now, fuel, limits.call_share(), 0);
         }
         Some(reply)
     }

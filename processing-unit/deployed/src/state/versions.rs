@@ -321,9 +321,17 @@ impl Versions {
     /// Drops the shapes and modules that no entity and no rollback needs. `stored` lists the shapes of entities and rows.
     pub(super) fn prune(&mut self, stored: impl Iterator<Item = (String, u32)>) {
         let mut ends: Vec<(String, u32)> = stored.collect();
-        ends.extend(self.rollback_stack.iter().flat_map(|version| version.shapes.clone()));
+        ends.extend(
+            self.rollback_stack
+                .iter()
+                .flat_map(|version| version.shapes.clone()),
+        );
         let mut shapes: BTreeSet<_> = ends.iter().cloned().collect();
-        let mut modules: BTreeSet<_> = self.rollback_stack.iter().map(|version| version.number).collect();
+        let mut modules: BTreeSet<_> = self
+            .rollback_stack
+            .iter()
+            .map(|version| version.number)
+            .collect();
         for (entity, from) in &ends {
             for to in self
                 .rollback_stack

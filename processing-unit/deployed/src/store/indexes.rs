@@ -77,7 +77,8 @@ impl IndexDefinition {
     fn has_same_entries(&self, other: &Self) -> bool {
         let [fields, other_fields] =
             [self, other].map(|index| index.order.as_ref().map(|order| &order.fields));
-        (&self.collection, fields, self.is_shared) == (&other.collection, other_fields, other.is_shared)
+        (&self.collection, fields, self.is_shared)
+            == (&other.collection, other_fields, other.is_shared)
     }
 }
 

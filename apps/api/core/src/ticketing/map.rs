@@ -14,7 +14,7 @@ use axum::routing::get;
 use gateway::auth::{Caller, Identified};
 use gateway::calls::RawRequest;
 use gateway::connection::http::{self, HttpResult};
-use gateway::pages::file::{gzip, takes_gzip};
+use gateway::pages::file::{accepts_gzip, gzip};
 use gateway::{Failure, Shared};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -64,7 +64,7 @@ pub(crate) async fn show(
     let grid = shared.app_grid();
     grid.check_cached_visible((event_id, by)).await?;
     let document = grid.hall(event_id, wanted.version, document).await?;
-    let gzipped = document.gzipped.as_ref().filter(|_| takes_gzip(&request));
+    let gzipped = document.gzipped.as_ref().filter(|_| accepts_gzip(&request));
     let mut response = gzipped.unwrap_or(&document.json).clone().into_response();
     let headers = response.headers_mut();
     let json = HeaderValue::from_static("application/json");

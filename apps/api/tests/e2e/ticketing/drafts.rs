@@ -25,7 +25,10 @@ async fn check(grid: &Grid, event: &str, user: Uuid, is_visible: bool) -> Vec<Cl
                 .is_some_and(|schema| schema["properties"]["event_id"].is_object())
         };
         !call.is_command()
-            && matches!(call.permission(), Permission::Public | Permission::PublicByDefault)
+            && matches!(
+                call.permission(),
+                Permission::Public | Permission::PublicByDefault
+            )
             && takes_event()
     });
     for path in queries
