@@ -235,7 +235,11 @@ fn the_pure_crates_have_no_way_to_the_outside() {
                 "{folder} uses {dependency}"
             );
         }
-        for path in sources(&root().join(folder).join("src")) {
+        let mut paths = sources(&root().join(folder).join("src"));
+        if folder == "processing-unit/deployed" {
+            paths.extend(sources(&root().join("sdk/src/ordering")));
+        }
+        for path in paths {
             let text = fs::read_to_string(&path).expect("a source file");
             // A serde format needs a method for every primitive type. It computes nothing with them.
             let text = text
@@ -254,6 +258,48 @@ fn the_pure_crates_have_no_way_to_the_outside() {
                 assert!(!text.contains(word), "{} names {word}", path.display());
             }
         }
+    }
+}
+
+fn code_in(folder: &str) -> String {
+    sources(&root().join(folder))
+        .iter()
+        .map(|path| fs::read_to_string(path).expect("a source file"))
+        .collect()
+}
+
+/// Users copy `sdk/` into their projects.
+#[test]
+fn the_sdk_needs_no_file_outside_its_folder() {
+    let code = code_in("sdk/src") + &code_in("sdk/tests");
+    for way_out in ["../..", "CARGO_MANIFEST_DIR"] {
+        assert!(!code.contains(way_out), "the SDK names {way_out}");
+    }
+}
+
+#[test]
+fn the_sdk_has_the_limits_of_the_grid() {
+    let grid = code_in("processing-unit/deployed/src");
+    let limits = fs::read_to_string(root().join("sdk/src/limits.rs")).expect("a source file");
+    for line in limits.lines().skip(2) {
+        let limit = line.trim_start_matches("pub(crate) ");
+        assert!(grid.contains(limit), "{limit}");
+    }
+}
+
+#[test]
+fn the_guide_quotes_the_seats_example() {
+    let example = code_in("examples/seats/src");
+    let guide = root().join("docs/guides/unit-application.md");
+    let guide = fs::read_to_string(guide).expect("a document");
+    let excerpts: Vec<_> = guide
+        .split("```")
+        .filter_map(|block| block.strip_prefix("rust\n"))
+        .flat_map(|block| block.split("\n\n"))
+        .collect();
+    assert!(!excerpts.is_empty());
+    for code in excerpts {
+        assert!(example.contains(code), "{code}");
     }
 }
 

@@ -1,7 +1,6 @@
 //! Scans, indexes, groups, requests, row migrations and limits, in the test harness.
 
 use std::panic::catch_unwind;
-use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -316,26 +315,6 @@ fn a_call_beyond_a_limit_fails_the_test() {
     fails!("256 events", |c| (0..257).for_each(|_| c.emit(&text(1))));
     fails!("is 4096", |c| c.set_timer("", Time(0), &text(4_095)));
     fails!("ID has", |c| c.request("", &text(1), &text(1), SECOND));
-}
-
-#[test]
-fn the_limits_are_those_of_the_grid() {
-    fn source(path: &Path) -> String {
-        match std::fs::read_dir(path) {
-            Ok(entries) => entries
-                .map(|entry| source(&entry.unwrap().path()))
-                .collect(),
-            Err(_) => std::fs::read_to_string(path).unwrap(),
-        }
-    }
-    let grid =
-        source(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../processing-unit/deployed/src"));
-    for line in include_str!("../src/limits.rs").lines().skip(2) {
-        assert!(
-            grid.contains(line.trim_start_matches("pub(crate) ")),
-            "{line}"
-        );
-    }
 }
 
 /// Compiles only while the SDK adds no role, and no name that clashes with a unit's own under `*`.

@@ -1,11 +1,11 @@
-//! Index entries and ranges. Values are encoded by the grid's own code, which `grid unit new` copies into this folder.
+//! Index entries and ranges. Values are encoded by the files in `ordering/`, which the grid compiles too.
 
-#[path = "../../../processing-unit/deployed/src/ordering/extract.rs"]
+#[path = "../ordering/extract.rs"]
 mod extract;
-#[path = "../../../processing-unit/deployed/src/ordering/scalar.rs"]
+#[path = "../ordering/scalar.rs"]
 #[allow(dead_code, reason = "the harness never decodes an entry")]
 mod scalar;
-#[path = "../../../processing-unit/deployed/src/ordering/time.rs"]
+#[path = "../ordering/time.rs"]
 mod time;
 
 use std::collections::BTreeMap;

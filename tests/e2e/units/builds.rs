@@ -93,9 +93,10 @@ async fn a_new_project_and_the_examples_build_pass_their_tests_and_deploy() {
         &["--locked", "--features=spacegrid-sdk/interface-1"],
     );
     let second = build(&parking, "parking", &["--locked", "--features=v2"]);
-    // It shares its built dependencies with parking. `sdk/tests/guide.rs` runs its tests.
+    // It shares its built dependencies with parking.
     let seats = build(&root().join("examples/seats"), "seats", &["--locked"]);
     cargo(&project, &["test"]);
+    cargo(&root().join("examples/seats"), &["test", "--locked"]);
     cargo(&parking, &["test", "--locked", "--features=v2"]);
 
     let grid = Grid::up_with(&folder.path().join("data"), &["--nodes=1", "--no-database"]);

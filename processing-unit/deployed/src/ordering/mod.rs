@@ -10,11 +10,15 @@
 //! encoded value is a prefix of another, and the byte after a value is never 0xFF, so each query is one range of entries.
 //! Handlers see this order and may store cursors, so the encoding never changes.
 
+// The SDK's test harness needs the same order, and must build without this crate.
+#[path = "../../../../sdk/src/ordering/extract.rs"]
 pub(crate) mod extract;
 mod range;
+#[path = "../../../../sdk/src/ordering/scalar.rs"]
 mod scalar;
 #[cfg(test)]
 mod tests;
+#[path = "../../../../sdk/src/ordering/time.rs"]
 mod time;
 
 use serde::{Deserialize, Serialize};

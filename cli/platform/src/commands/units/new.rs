@@ -15,18 +15,15 @@ macro_rules! files {
     };
 }
 
-const SDK: [(&str, &str); 30] = files!("sdk":
+const SDK: [(&str, &str); 33] = files!("sdk":
     "Cargo.toml", "src/answers.rs", "src/codec/bytes.rs", "src/codec/decode.rs", "src/codec/encode.rs",
     "src/codec/error.rs", "src/codec/keys.rs", "src/codec/mod.rs", "src/context.rs", "src/declare.rs", "src/error.rs",
     "src/finite.rs", "src/groups.rs", "src/handlers.rs", "src/host.rs", "src/lib.rs", "src/limits.rs",
     "src/manifest.rs", "src/module.rs", "src/module/allocator.rs", "src/module/v1.rs", "src/module/v2.rs",
+    "src/ordering/extract.rs", "src/ordering/scalar.rs", "src/ordering/time.rs",
     "src/scans.rs", "src/testing.rs", "src/testing/call.rs", "src/testing/find.rs", "src/testing/indexes.rs",
     "src/testing/requests.rs", "src/testing/store.rs", "src/types.rs"
 );
-/// The SDK's test harness includes these files by path, so that its indexes have the grid's order.
-const ORDERING: [(&str, &str); 3] =
-    files!("processing-unit/deployed/src/ordering": "extract.rs", "scalar.rs", "time.rs");
-const ORDERING_PATH: &str = "../../../processing-unit/deployed/src/ordering/";
 const PROJECT: [(&str, &str); 5] = files!("examples/counter":
     ".cargo/config.toml", "Cargo.lock", "Cargo.toml", "src/lib.rs", "src/tests.rs"
 );
@@ -37,13 +34,7 @@ fn write(folder: &Path, name: &str) -> std::io::Result<()> {
         fs::write(path, text)
     };
     for (path, text) in SDK {
-        write(
-            &folder.join("sdk").join(path),
-            &text.replace(ORDERING_PATH, ""),
-        )?;
-    }
-    for (path, text) in ORDERING {
-        write(&folder.join("sdk/src/testing").join(path), text)?;
+        write(&folder.join("sdk").join(path), text)?;
     }
     for (path, text) in PROJECT {
         // The package has a suffix, so that no unit's name clashes with a dependency or a keyword.

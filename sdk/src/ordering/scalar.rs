@@ -1,4 +1,4 @@
-//! Encodes one value as a tag and a body.
+//! Encodes one value as a tag and a body. The grid compiles this folder too, and stores the result, so it never changes.
 //!
 //! A text's body is its bytes and a 0. A number's is its power of ten in two bytes, a byte from 1 to 100 for each two significant
 //! digits, and a 0; for a negative number all of these are inverted. A time's is its nanoseconds since 1970, with a bias.
