@@ -59,8 +59,7 @@ pub enum Step {
     Busy,
     /// The service is unreachable. The job is retried without limit, after this delay if one is given.
     Unreachable(Option<Duration>, String),
-    /// The service rejected the job. After too many failures it is given up, until an operator retries it.
-    /// Preceding `Unreachable` attempts count as failures too.
+    /// The service rejected the job. After too many rejections it is given up, until an operator retries it.
     Refused(String),
     /// As `Refused`, with at least the delay that the service requested.
     RetryAfter(Duration, String),

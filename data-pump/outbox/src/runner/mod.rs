@@ -39,9 +39,8 @@ use progress::{ExternalServices, Progress};
 use queues::Queues;
 use schedule::{ErrorUpdate, JobId, JobProfile, JobState, NextAttempt};
 
-/// A rejection gives a job up once this many attempts in a row have failed, including those that found the service unreachable.
-/// With backoff they take about an hour.
-const FAILURES_MAX: u32 = 64;
+/// A job is given up after this many rejections without a success. With backoff they take about an hour.
+const REJECTIONS_MAX: u32 = 64;
 /// The interval of full scans of the outbox, which pick up leader changes and jobs that an operator has retried.
 const SCAN_INTERVAL: Duration = Duration::from_secs(1);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -274,6 +273,7 @@ async fn attempt(
     if let Some(reporter) = reporter.filter(|_| !(is_probe && matches!(step, Step::Done(_)))) {
         health::report(&reporter, &step);
     }
+    let job_state = count_rejection(job_state, &step);
     let is_batched = matches!(step, Step::DoneBatched(_));
     let next_attempt = |job_state, pause, error| {
         Some(NextAttempt {
@@ -298,10 +298,10 @@ async fn attempt(
         }
         Step::Busy => return next_attempt(job_state, BUSY_PAUSE, ErrorUpdate::Unchanged),
         Step::Unreachable(pause, reason) => return failed(pause, reason),
-        Step::Refused(reason) if job_state.failures + 1 < FAILURES_MAX => {
+        Step::Refused(reason) if job_state.rejections < REJECTIONS_MAX => {
             return failed(None, reason);
         }
-        Step::RetryAfter(delay, reason) if job_state.failures + 1 < FAILURES_MAX => {
+        Step::RetryAfter(delay, reason) if job_state.rejections < REJECTIONS_MAX => {
             return failed(Some(delay.max(job_state.failed().1)), reason);
         }
         Step::Refused(reason) | Step::RetryAfter(_, reason) | Step::GivenUp(reason) => {
@@ -319,6 +319,11 @@ async fn attempt(
             "the job's result could not be committed to the grid".to_owned(),
         ),
     }
+}
+
+fn count_rejection(mut job_state: JobState, step: &Step) -> JobState {
+    job_state.rejections += u32::from(matches!(step, Step::Refused(_) | Step::RetryAfter(..)));
+    job_state
 }
 
 /// After an uncaught panic, the job would count as running for ever, and never be retried or reported.
@@ -342,6 +347,17 @@ async fn commit_update(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_outage_does_not_count_as_rejections() {
+        let after = |state, step| count_rejection(state, &step).failed().0;
+        let mut state = after(JobState::default(), Step::Refused(String::new()));
+        for _ in 0..REJECTIONS_MAX {
+            state = after(state, Step::Unreachable(None, String::new()));
+        }
+        state = after(state, Step::RetryAfter(Duration::ZERO, String::new()));
+        assert_eq!((state.rejections, state.failures), (2, REJECTIONS_MAX + 2));
+    }
 
     #[tokio::test]
     async fn an_attempt_that_panics_counts_as_rejected() {

@@ -21,6 +21,8 @@ pub(crate) type JobId = (PartitionId, u64);
 pub(crate) struct JobState {
     /// The number of consecutive failed attempts.
     pub(crate) failures: u32,
+    /// How many of those attempts were rejections.
+    pub(crate) rejections: u32,
 }
 
 impl JobState {
@@ -28,7 +30,7 @@ impl JobState {
     pub(crate) fn failed(self) -> (Self, Duration) {
         let wait_ms = (BACKOFF_MS_MIN << self.failures.min(16)).min(BACKOFF_MS_MAX);
         let failures = self.failures.saturating_add(1);
-        (Self { failures }, Duration::from_millis(wait_ms))
+        (Self { failures, ..self }, Duration::from_millis(wait_ms))
     }
 }
 
@@ -428,7 +430,10 @@ mod tests {
         assert_eq!(started, [Some(1), Some(2), Some(4), None]);
 
         let backoff = NextAttempt {
-            job_state: JobState { failures: 9 },
+            job_state: JobState {
+                failures: 9,
+                rejections: 0,
+            },
             pause: Duration::from_secs(3_600),
             error: ErrorUpdate::Unchanged,
         };
@@ -468,7 +473,10 @@ mod tests {
         assert_eq!(take(&mut schedule), Some(4));
 
         let backoff = NextAttempt {
-            job_state: JobState { failures: 9 },
+            job_state: JobState {
+                failures: 9,
+                rejections: 0,
+            },
             ..next(Duration::from_secs(60), ErrorUpdate::Unchanged)
         };
         schedule.reschedule((partition, 4), backoff, at(10));
