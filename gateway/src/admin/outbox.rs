@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use axum::extract::{Path, Query};
 use futures_util::future::join_all;
 use grid::{GridClient, LeaderCommand};
-use grid_core::relay::outbox::JobUpdate;
+use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::Platform;
 use processing_unit::messages::JobKind;
@@ -105,7 +105,12 @@ pub(crate) fn provide<T: Default + Serialize + 'static>(
 }
 
 pub(crate) fn failing_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
-    let mut jobs = open_jobs(shared, node);
+    let mut jobs = jobs_where(shared, node, |partition, job| {
+        job.given_up.is_some()
+            || progress_of(shared, partition, job.number)
+                .is_some_and(|progress| progress.last_error.is_some())
+    });
+    // A job may have succeeded since it was selected.
     jobs.retain(|job| job.last_error.is_some());
     jobs.sort_by_key(|job| job.given_up.is_none());
     jobs.truncate(FAILING_MAX);
@@ -117,6 +122,28 @@ fn progress_of(shared: &Shared, partition: PartitionId, number: u64) -> Option<J
 }
 
 pub(crate) fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<OpenJob> {
+    jobs_where(shared, node, |_, _| true)
+}
+
+/// Only wanted jobs count towards [`LISTED_MAX`].
+fn oldest<'a>(
+    jobs: impl Iterator<Item = &'a OutboxJob>,
+    is_wanted: impl Fn(&OutboxJob) -> bool,
+) -> impl Iterator<Item = &'a OutboxJob> {
+    let mut counts = [0; 2];
+    jobs.filter(move |job| {
+        let count = &mut counts[usize::from(job.given_up.is_some())];
+        let is_listed = *count < LISTED_MAX && is_wanted(job);
+        *count += usize::from(is_listed);
+        is_listed
+    })
+}
+
+fn jobs_where(
+    shared: &Shared,
+    node: &GridClient<Platform>,
+    is_wanted: impl Fn(PartitionId, &OutboxJob) -> bool,
+) -> Vec<OpenJob> {
     let now_ms = convert::now().as_millis();
     let mut all = Vec::new();
     for partition in node.local_partitions() {
@@ -124,11 +151,8 @@ pub(crate) fn open_jobs(shared: &Shared, node: &GridClient<Platform>) -> Vec<Ope
             continue;
         };
         let is_held = open.grid.is_some_and(|grid| grid != node.grid_id());
-        let mut counts = [0; 2];
-        let listed = open.errands.iter().filter(|job| {
-            let count = &mut counts[usize::from(job.given_up.is_some())];
-            *count += 1;
-            *count <= LISTED_MAX
+        let listed = oldest(open.errands.iter().map(Arc::as_ref), |job| {
+            is_wanted(partition, job)
         });
         all.extend(listed.map(|job| {
             let progress = progress_of(shared, partition, job.number).unwrap_or_default();
@@ -182,4 +206,25 @@ pub(super) async fn act_on_job(
     let updating = node.order_leader(partition, command, shared.grid.deadline());
     updating.await?;
     ok(&serde_json::json!({}))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wanted_job_is_listed_behind_a_full_list_of_others() {
+        let last = LISTED_MAX as u64 + 1;
+        let job = |number| OutboxJob {
+            number,
+            entity: Uuid::nil(),
+            key: Uuid::nil(),
+            at: Timestamp::ZERO,
+            given_up: None,
+            body: Vec::new(),
+        };
+        let jobs: Vec<_> = (1..=last).map(job).collect();
+        assert_eq!(oldest(jobs.iter(), |job| job.number == last).count(), 1);
+        assert_eq!(oldest(jobs.iter(), |_| true).count(), LISTED_MAX);
+    }
 }
