@@ -54,13 +54,16 @@ pub(super) fn call() -> Call {
 
 /// Whether a message is a take with `wait_ms`.
 pub(crate) fn may_wait(sent: CallMessage<'_>) -> bool {
+    sent.call.name == NAME && has_wait(sent.json)
+}
+
+pub(crate) fn has_wait(json: &str) -> bool {
     #[derive(Deserialize)]
     struct Wait {
         wait_ms: u64,
     }
 
-    sent.call.name == NAME
-        && serde_json::from_str::<Wait>(sent.json).is_ok_and(|wait| wait.wait_ms > 0)
+    serde_json::from_str::<Wait>(json).is_ok_and(|wait| wait.wait_ms > 0)
 }
 
 #[derive(Deserialize, JsonSchema)]

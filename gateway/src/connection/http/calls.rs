@@ -15,6 +15,7 @@ use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 
 use super::answer::json_response;
 use super::extract::{Body, caller_or_guest, idempotency_key, read_consistency};
+use super::observe::TakeWait;
 use super::problem::{Problem, no_method};
 use crate::auth::Caller;
 use crate::calls::large::LargeRequest;
@@ -149,6 +150,7 @@ async fn serve(
     let path_values = path_values.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
     let mut path_values = path_values.iter().map(|(_, part)| Text(part.into()));
     let path_values: PathValues<'_> = [path_values.next(), path_values.next()];
+    let take_wait = parts.extensions.remove::<TakeWait>();
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let ignored_fields = body.ignored_fields();
@@ -162,6 +164,9 @@ async fn serve(
     let done = if call.is_command() && call.has_raw_values {
         let (text, _reserved) = body.unchecked_text(call.bytes_max, caller).await?;
         json = text;
+        if let Some(wait) = take_wait {
+            wait.note(&json);
+        }
         let raw = RawRequest::Body(&json);
         if let Some(query) = &query {
             call.check_stray(by, (&path_values, raw), query)?;

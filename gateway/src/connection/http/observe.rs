@@ -1,5 +1,7 @@
 //! The stage for API requests, but not pages: request IDs, admission control, metrics and common response headers.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use axum::extract::{MatchedPath, Request};
@@ -22,11 +24,26 @@ use crate::observe::RequestKind;
 use crate::observe::tracer::RequestSpan;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
+use crate::spaces::take;
 
 /// The maximum length of a client-supplied request ID. A longer one is replaced.
 const REQUEST_ID_BYTES_MAX: usize = 128;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+
+/// Whether a take's body asks to wait for an entry, which must not count against the latency objective.
+#[derive(Clone, Debug, Default)]
+pub(super) struct TakeWait(Arc<AtomicBool>);
+
+impl TakeWait {
+    pub(super) fn note(&self, body: &str) {
+        self.0.store(take::has_wait(body), Ordering::Relaxed);
+    }
+
+    fn is_requested(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
+}
 
 /// Checks the request's origin, applies admission control, records metrics and adds the common response headers.
 pub(super) async fn observe(
@@ -41,8 +58,10 @@ pub(super) async fn observe(
         Method::GET | Method::HEAD => RequestKind::HttpRead,
         _ => RequestKind::HttpWrite,
     };
-    // A take may wait for an entry, which must not count against the latency objective.
-    let may_wait = request.uri().path() == "/v1/space-takes";
+    let take_wait = (request.uri().path() == "/v1/space-takes").then(TakeWait::default);
+    if let Some(wait) = &take_wait {
+        request.extensions_mut().insert(wait.clone());
+    }
     let request_id = request_id(shared, request.headers());
     let span = tracing::debug_span!(
         target: REQUEST_LOG,
@@ -80,7 +99,7 @@ pub(super) async fn observe(
         Problem::from(failure).into_response()
     };
     let code = response.extensions().get::<ErrorCode>().copied();
-    let took = if may_wait {
+    let took = if take_wait.is_some_and(|wait| wait.is_requested()) {
         Duration::ZERO
     } else {
         started.elapsed()
@@ -164,4 +183,23 @@ fn admit(
         None => 0,
     };
     shared.admission.admit(class, bytes).map(Some)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_take_that_asks_to_wait_is_not_timed() {
+        let wait = TakeWait::default();
+        assert!(!wait.is_requested());
+        for (body, waits) in [
+            ("{}", false),
+            (r#"{"wait_ms":0}"#, false),
+            (r#"{"wait_ms":1}"#, true),
+        ] {
+            wait.note(body);
+            assert_eq!(wait.is_requested(), waits, "{body}");
+        }
+    }
 }
