@@ -38,6 +38,7 @@ pub struct Client {
     connection: Connection,
     deadline: Duration,
     next_id: u64,
+    resuming: Option<driver::Resuming>,
     topics: TopicSubscriptions,
     units: UnitSubscriptions,
 }
@@ -111,6 +112,7 @@ impl Client {
             connection: Connection::new(gateways, first_id as usize, identity, Mode::Exclusive),
             deadline,
             next_id: first_id,
+            resuming: None,
             topics: TopicSubscriptions::default(),
             units: UnitSubscriptions::default(),
         };
@@ -234,7 +236,8 @@ impl Client {
     /// Waits for the next update of any [`Topic`]. Without a subscription, no update ever arrives. After a retryable
     /// error or a rejected token the subscriptions remain in place, so call again.
     ///
-    /// This method is cancel safe: dropping the future loses no update.
+    /// This method is cancel safe: dropping the future loses no update. It does abandon a handshake, so reconnecting
+    /// needs one call that lasts long enough to connect.
     pub async fn next_update(&mut self) -> Result<Update, Error> {
         loop {
             if let Some(update) = self.topics.take_update() {
@@ -286,7 +289,8 @@ impl Client {
 
     async fn open(&mut self, topic: Topic, kind: Kind) -> Result<(), Error> {
         loop {
-            let id = self.new_id();
+            let latest = self.topics.find(topic).and_then(|one| one.request_id);
+            let id = self.subscribe_id(latest);
             let Some(subscription) = self.topics.find(topic) else {
                 return Ok(());
             };

@@ -46,7 +46,7 @@ pub(crate) struct Subscription {
     cursor: Option<String>,
     epoch: Option<String>,
     /// The ID of the latest subscribe request.
-    request_id: Option<u64>,
+    pub(crate) request_id: Option<u64>,
     pub(crate) retries: Retries,
     is_open: bool,
 }

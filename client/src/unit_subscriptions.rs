@@ -113,6 +113,10 @@ impl UnitSubscriptions {
         Some((first.retries.due, first.entity.clone()))
     }
 
+    pub(crate) fn request_id(&mut self, entity: &str) -> Option<u64> {
+        self.find(entity)?.request_id
+    }
+
     pub(crate) fn retries(&mut self, entity: &str) -> Option<&mut Retries> {
         Some(&mut self.find(entity)?.retries)
     }

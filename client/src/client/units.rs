@@ -149,7 +149,8 @@ impl Client {
 
     async fn open_unit(&mut self, entity: &str, kind: Kind) -> Result<(), Error> {
         loop {
-            let id = self.new_id();
+            let latest = self.units.request_id(entity);
+            let id = self.subscribe_id(latest);
             let Some(text) = self.units.subscribe_request(entity, id) else {
                 return Ok(());
             };

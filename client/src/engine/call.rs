@@ -59,9 +59,9 @@ pub(crate) enum WatchMessage {
 
 #[derive(Debug)]
 pub(crate) struct Call {
-    pub(super) id: u64,
+    pub(crate) id: u64,
     pub(super) text: String,
-    pub(super) kind: Kind,
+    pub(crate) kind: Kind,
     pub(super) is_claimed: AtomicBool,
 }
 
