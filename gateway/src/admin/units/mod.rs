@@ -84,8 +84,16 @@ async fn query_all(
 
 /// A unit's description from partition 0, which coordinates deployments.
 async fn description(shared: &Shared, unit: &str) -> Result<Option<Description>, Failure> {
+    description_at(shared, shared.units.homes[0], unit).await
+}
+
+async fn description_at(
+    shared: &Shared,
+    home: Uuid,
+    unit: &str,
+) -> Result<Option<Description>, Failure> {
     units::check_name(unit).map_err(Failure::bad_request)?;
-    let (home, unit) = (shared.units.homes[0], unit.to_owned());
+    let unit = unit.to_owned();
     match query_latest(&shared.grid, Query::Describe { home, unit }).await? {
         Answer::Describe(found) => Ok(found.map(|found| *found)),
         _ => Err(Failure::unexpected("a unit's description was expected")),
@@ -94,11 +102,13 @@ async fn description(shared: &Shared, unit: &str) -> Result<Option<Description>,
 
 async fn require_deployed(shared: &Shared, unit: &str) -> Result<Description, Failure> {
     let found = description(shared, unit).await?;
-    found.ok_or_else(|| {
-        Failure::not_found(format!(
-            "no unit `{unit}` is deployed: see `grid unit list`"
-        ))
-    })
+    found.ok_or_else(|| not_deployed(unit))
+}
+
+fn not_deployed(unit: &str) -> Failure {
+    Failure::not_found(format!(
+        "no unit `{unit}` is deployed: see `grid unit list`"
+    ))
 }
 
 /// A typo in a unit's name must not remove or roll back a space.

@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 
 use super::changes::{check_operator, execute, refused};
 use super::inspection::{check_feature_level, read_entity, resolve_address};
-use super::require_deployed;
+use super::{description_at, not_deployed};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
@@ -73,8 +73,10 @@ fn needs_force(reason: &str) -> Failure {
     ))
 }
 
+/// Reads the entity's own partition: another may be down, or have another version during a deployment.
 async fn entity_manifest(shared: &Shared, address: &Address) -> Result<EntityManifest, Failure> {
-    let active = require_deployed(shared, &address.unit).await?.active;
+    let found = description_at(shared, address.key, &address.unit).await?;
+    let active = found.ok_or_else(|| not_deployed(&address.unit))?.active;
     let mut manifest =
         manifest_of(&active.ok_or_else(|| refused("the unit has no active version"))?)?;
     let (index, _) = manifest
