@@ -46,7 +46,6 @@ mod wal;
 
 pub use buffer_pool::pooled_bytes;
 pub use client::connection::{ConnectError, ConnectOptions, Connection, GridConnection};
-pub use client::doubt::Doubt;
 pub use client::leader_commands::LeaderCommand;
 pub use client::pack_copies::{PACK_COPIES, PackCopyRead, pack_copy_partition};
 pub use client::snapshot_stream::SnapshotStream;

@@ -5,28 +5,23 @@ use crate::error::GridError;
 /// Whether an earlier attempt may have been applied. That attempt may also still arrive, so only a result that is recorded under
 /// the command's idempotency key ends the doubt. A retry loop passes its final error through [`Self::resolve`].
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Doubt(bool);
+pub(crate) struct Doubt(bool);
 
 impl Doubt {
     /// Records an attempt whose outcome is unknown.
-    pub fn raise(&mut self) {
+    pub(crate) fn raise(&mut self) {
         self.0 = true;
-    }
-
-    /// Records an attempt that ended with `error`.
-    pub fn observe(&mut self, error: &GridError) {
-        self.0 |= *error == GridError::OutcomeUnknown;
     }
 
     /// Whether any attempt so far had an unknown outcome.
     #[must_use]
-    pub fn is_raised(self) -> bool {
+    pub(crate) fn is_raised(self) -> bool {
         self.0
     }
 
     /// The error that is true of all attempts, given that of the last one.
     #[must_use]
-    pub fn resolve(self, error: GridError) -> GridError {
+    pub(crate) fn resolve(self, error: GridError) -> GridError {
         match error {
             GridError::IdempotencyConflict | GridError::ReplyDropped => error,
             _ if self.0 => GridError::OutcomeUnknown,

@@ -48,23 +48,29 @@ impl NodeClient {
         }
         holders.sort_by_key(|node| Some(*node) != components.leader(partition));
         let request = (partition, command);
+        let mut error = OperationError::NoLeader;
         for node in holders {
             let outcome = if node == components.node {
                 Some(execute_on_leader(components, request.clone()).await)
             } else if components.has_elastic_services() && components.has_route(node) {
                 let reply =
                     components.call(node, SERVICE_LEADER_COMMAND, &request, remaining(deadline));
-                // The node may have executed the command.
-                reply.await.or(Some(Err(OperationError::TimedOut)))
+                let reply = reply.await;
+                if reply.is_none() {
+                    // The node may have executed the command.
+                    error = OperationError::TimedOut;
+                }
+                reply
             } else {
                 None
             };
             match outcome {
                 None | Some(Err(OperationError::NoLeader)) => {}
+                Some(Err(_)) if error == OperationError::TimedOut => break,
                 Some(outcome) => return outcome,
             }
         }
-        Err(OperationError::NoLeader)
+        Err(error)
     }
 }
 
@@ -99,12 +105,10 @@ pub(crate) async fn execute_on_leader(
             }
             handover::transfer_leadership(&member, own, to).await;
             let leader = member.leadership.borrow().leader;
-            (leader == Some(to)).then_some(()).ok_or_else(|| {
-                OperationError::Failed(format!(
-                    "node {to} did not take over; see `grid partition show {}`",
-                    partition.0
-                ))
-            })
+            // A slow target may still take over.
+            (leader == Some(to))
+                .then_some(())
+                .ok_or(OperationError::TimedOut)
         }
     }
 }

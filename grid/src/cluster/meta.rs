@@ -110,6 +110,10 @@ pub(super) async fn execute_meta(
             None
         };
         match reply {
+            // Each attempt has its own key, so an earlier one may be the cause of this rejection.
+            Some(MetaReply::Decided(Err(_))) if doubt.is_raised() => {
+                return Err(GridError::OutcomeUnknown);
+            }
             Some(MetaReply::Decided(reply)) => return Ok(reply),
             Some(MetaReply::NotLeader(leader)) => components.note_leader(META, leader, 0),
             Some(MetaReply::Unknown) => doubt.raise(),

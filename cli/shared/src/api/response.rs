@@ -83,7 +83,11 @@ pub(super) async fn read_response(
     };
     let response = sent.map_err(unreachable)?;
     let status = response.status();
-    let text = response.bytes().await.map_err(unreachable)?.to_vec();
+    let text = match response.bytes().await.map_err(unreachable) {
+        // The handshake has succeeded, and the gateway has received the request.
+        Err(RequestError::Tls(text)) => return Err(RequestError::Refused(text)),
+        body => body?.to_vec(),
+    };
     if status.is_success() {
         return Ok(text);
     }

@@ -339,6 +339,7 @@ impl Router {
                 .leader(META)
                 .filter(|_| attempt % 2 == 0)
                 .or(other);
+            let was_in_doubt = doubt.is_raised();
             // A leader whose commit times out replies `Retry` too, so no failed attempt proves anything.
             if node.is_some() && request.is_write() {
                 doubt.raise();
@@ -356,6 +357,9 @@ impl Router {
                 (None, _) => None,
             };
             match response {
+                Some(Response::Rejected(_)) if was_in_doubt => {
+                    return Err(GridError::OutcomeUnknown);
+                }
                 Some(Response::Rejected(rejection)) => return Ok(Err(rejection)),
                 Some(Response::Retry) | None => {}
                 Some(response) => return Ok(Ok(response)),
