@@ -1,6 +1,8 @@
 //! Checks the rules of the code map: the layers of crates, the purity of the core, the places that use openraft, import
 //! circles, and the length of files.
 
+#[path = "architecture/builds.rs"]
+mod builds;
 #[path = "architecture/jobs.rs"]
 mod jobs;
 

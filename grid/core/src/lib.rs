@@ -78,3 +78,7 @@ pub type FixedHashMap<K, V> = std::collections::HashMap<K, V, rustc_hash::FxBuil
 pub fn fixed_hash(value: &impl std::hash::Hash) -> u64 {
     std::hash::BuildHasher::hash_one(&rustc_hash::FxBuildHasher, value)
 }
+
+/// Whether the environment variables of tests take effect.
+#[doc(hidden)]
+pub const IS_DEVELOPMENT_BUILD: bool = cfg!(debug_assertions);

@@ -11,7 +11,7 @@ const CACHE_BYTES_MAX: usize = 64 << 20;
 #[cfg(not(feature = "sim"))]
 fn segment_bytes() -> u64 {
     // Tests start a thousand nodes, and each fills two segments with zeros. Shipped builds ignore the variable.
-    let is_small = cfg!(debug_assertions)
+    let is_small = grid_core::IS_DEVELOPMENT_BUILD
         && std::env::var_os("TEST_SMALL_SEGMENTS").is_some_and(|value| value == "1");
     if is_small { 16 << 20 } else { 64 << 20 }
 }

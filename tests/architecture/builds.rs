@@ -1,0 +1,149 @@
+//! Checks the features that cargo resolves for each build, which takes seconds where compiling would take minutes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::process::Command;
+
+use crate::{crates, dependencies, manifest, root, sources};
+
+/// The features of each package, by its name and version. Build scripts and macros are left out.
+fn features(selection: &str) -> BTreeMap<String, BTreeSet<String>> {
+    let output = Command::new(env!("CARGO"))
+        .args(["tree", "--frozen", "--prefix=none", "--format={p}|{f}|"])
+        .args(selection.split(' '))
+        .current_dir(root())
+        .output()
+        .expect("cargo runs");
+    assert!(output.status.success(), "{output:?}");
+    let text = String::from_utf8(output.stdout).expect("text");
+    let parse = |line: &str| {
+        let mut fields = line.split('|');
+        let package = fields.next()?.to_owned();
+        Some((
+            package,
+            fields
+                .next()?
+                .split_terminator(',')
+                .map(str::to_owned)
+                .collect(),
+        ))
+    };
+    text.lines().filter_map(parse).collect()
+}
+
+/// The features, as `(package, feature)`, that a build of all tests adds to the libraries of this build of the binary.
+fn added_by_the_workspace(binary_features: &str) -> Vec<(String, String)> {
+    let all = features("--workspace --edges=no-build,no-proc-macro");
+    let binary = features(&format!(
+        "--edges=normal,no-proc-macro --no-default-features --features={binary_features}"
+    ));
+    assert!(binary.len() > 100, "{binary:?}");
+    let mut added = Vec::new();
+    for (package, features) in &binary {
+        let (name, _) = package.split_once(' ').expect("a version follows");
+        let more = all[package].difference(features);
+        added.extend(more.map(|feature| (name.to_owned(), feature.clone())));
+    }
+    added.retain(|(package, feature)| package != "grid-cli" && feature != "jemalloc");
+    added
+}
+
+#[test]
+fn the_tests_reuse_every_library_of_the_quick_build() {
+    assert_eq!(
+        added_by_the_workspace("quick"),
+        [],
+        "add these to the feature `quick` in cli/Cargo.toml"
+    );
+}
+
+/// The platform would otherwise compile in the workspace, and fail to compile alone. `./test --full` compiles it alone.
+#[test]
+fn the_platform_uses_no_library_feature_that_only_the_applications_or_tests_enable() {
+    // Each feature with the words by which code would use it. A feature without words adds nothing that `std` does not.
+    const KNOWN: &[(&str, &str, &[&str])] = &[
+        ("axum", "form", &["axum::Form", "Form<"]),
+        ("flate2", "any_zlib", &["_window_bits", "set_dictionary"]),
+        ("flate2", "zlib-rs", &["new_gzip", ".set_level("]),
+        ("grid-core", "planted-bugs", &["grid_core::planted::"]),
+        ("hyper", "http2", &["http2"]),
+        ("hyper-util", "http2", &["http2"]),
+        (
+            "jsonwebtoken",
+            "use_pem",
+            &["_rsa_pem", "_ec_pem", "_ed_pem"],
+        ),
+        ("reqwest", "http2", &["http2"]),
+        ("rustls", "log", &[]),
+        ("rustls", "logging", &[]),
+        ("serde", "alloc", &[]),
+        ("smallvec", "write", &["SmallVec<[u8"]),
+        ("tokio-rustls", "logging", &[]),
+        ("tokio-util", "io", &["tokio_util::io"]),
+    ];
+    let added = added_by_the_workspace("");
+    let is_platform = |folder: &String| {
+        folder != "cli"
+            && !["apps", "benches", "test"]
+                .iter()
+                .any(|other| folder.starts_with(other))
+    };
+    for folder in crates().into_iter().filter(is_platform) {
+        let used = dependencies(&folder, "dependencies");
+        let files = sources(&root().join(&folder).join("src"));
+        let code: String = files
+            .iter()
+            .map(|path| fs::read_to_string(path).expect("readable"))
+            .collect();
+        for (package, feature) in added.iter().filter(|(package, _)| used.contains(package)) {
+            let known = KNOWN
+                .iter()
+                .find(|known| known.0 == package && known.1 == feature);
+            let is_unused =
+                known.is_some_and(|(.., words)| !words.iter().any(|word| code.contains(word)));
+            assert!(
+                is_unused,
+                "{folder} may use {package}/{feature}: declare it, or list it here"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_library_without_a_test_program_has_no_inline_tests() {
+    for folder in crates() {
+        if manifest(&folder)
+            .get("lib")
+            .is_some_and(|library| library.get("test").is_some())
+        {
+            for path in sources(&root().join(&folder).join("src")) {
+                let text = fs::read_to_string(&path).expect("readable");
+                assert!(
+                    !text.contains("\n#[cfg(test)]"),
+                    "these tests never run: {}",
+                    path.display()
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn the_crates_that_are_tested_without_debug_assertions_have_none() {
+    for folder in [
+        "apps/rules",
+        "grid/src",
+        "grid/tests",
+        "processing-unit/deployed",
+        "tests/sim",
+    ] {
+        for path in sources(&root().join(folder)) {
+            let text = fs::read_to_string(&path).expect("readable");
+            assert!(
+                !text.contains("debug_assert"),
+                "use `assert!` in {}",
+                path.display()
+            );
+        }
+    }
+}
