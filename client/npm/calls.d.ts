@@ -457,14 +457,6 @@ export type AskTicketInvoice = {
   order_id: string;
 };
 
-/** Look up the recipient behind an email address or a user ID, before sending a gift. */
-export type AskWhom = {
-  /** An email address. */
-  mail?: string | null;
-  /** A user ID, instead of `mail`. */
-  user?: string | null;
-};
-
 /** Assign a request by hand. Leads can assign it to any present member. Other members can only take a request themselves, and only one that no other member has taken or begun to answer. */
 export type Assign = {
   /** The ID of the desk. Defaults to the main desk. */
@@ -473,6 +465,16 @@ export type Assign = {
   request_id: string;
   /** The staff member who gets the request. Defaults to the caller. */
   to?: string | null;
+};
+
+/** Why a request went to its assignee: they had the lowest load of the present agents, unless they were chosen manually. */
+export type AssignmentReason = {
+  /** For a manual assignment, the user who made it: the assignee, if they took the request themselves. */
+  by?: string;
+  /** The assignee's load before the assignment: the sum of the weights of their open requests. */
+  load: number;
+  /** The number of agents present at the time. */
+  present: number;
 };
 
 /** A sale at the counter. */
@@ -837,16 +839,16 @@ export type ChatMessage = {
   text: string;
 };
 
-/** The side that writes or reads a message in a request. "client": The user who filed the request. "desk": The desk's staff. "note": An internal note, visible only to the desk's staff. */
-export type ChatSide = "client" | "desk" | "note";
-
 /** The caller's position in a request's conversation. */
-export type ChatStands = {
+export type ChatPosition = {
   /** The number of the last message. */
   last: number;
   /** How many messages from the other side are unread. */
   unread: number;
 };
+
+/** The side that writes or reads a message in a request. "client": The user who filed the request. "desk": The desk's staff. "note": An internal note, visible only to the desk's staff. */
+export type ChatSide = "client" | "desk" | "note";
 
 /** Check a key that a client has shown to the media server. `grid video` sends it, as a manager. */
 export type CheckVideoKey = {
@@ -1234,7 +1236,7 @@ export type DeskRequest = {
   /** Its weight in the assignee's load. */
   weight: number;
   /** Why this assignee was chosen. */
-  why?: Why;
+  why?: AssignmentReason;
 };
 
 /** The role of a member of a desk's staff. "agent": Answers requests. "lead": Also assigns requests to others and changes the desk's settings. */
@@ -1520,7 +1522,7 @@ export type EventFigures = {
   /** The host's share of the revenue. */
   settlement: HostSettlement;
   /** Sales by payment method. */
-  ways: Array<WayFigures>;
+  ways: Array<PaymentMethodFigures>;
 };
 
 /** The rescheduling or relocation of an event. */
@@ -1585,7 +1587,7 @@ export type FiguresOverTime = {
   /** The length of each interval, in seconds. */
   span_seconds: number;
   /** The intervals, earliest first. */
-  spans: Array<SpanFigures>;
+  spans: Array<IntervalFigures>;
 };
 
 /** File a support request. */
@@ -1943,6 +1945,16 @@ export type Increment = {
   increment: Money;
 };
 
+/** The sales or check-ins in one interval. */
+export type IntervalFigures = {
+  /** The start of the interval. */
+  at: string;
+  /** The number of tickets sold, or of people checked in. */
+  count: number;
+  /** The total of the orders. Absent for check-ins. */
+  money?: Money;
+};
+
 /** An invoice or a credit note. Its lines and sums never change. */
 export type Invoice = {
   /** The buyer's user ID. */
@@ -2096,16 +2108,16 @@ export type InvoiceSeller = {
   user?: string;
 };
 
+/** The status of an invoice. "open": The invoice is waiting for payment. "paid": The invoice is paid. "credited": Credit notes have cancelled the whole invoice. "credit_note": This document is a credit note. */
+export type InvoiceState = "open" | "paid" | "credited" | "credit_note";
+
 /** The status of the invoice that a command named, or of the one that it issued. */
-export type InvoiceStands = {
+export type InvoiceStatus = {
   /** The invoice's number in the sale. */
   number: number;
   /** The invoice's status. A payment completes later, which `own_sale_changed` reports. */
   state: InvoiceState;
 };
-
-/** The status of an invoice. "open": The invoice is waiting for payment. "paid": The invoice is paid. "credited": Credit notes have cancelled the whole invoice. "credit_note": This document is a credit note. */
-export type InvoiceState = "open" | "paid" | "credited" | "credit_note";
 
 /** The event as it was at an order's checkout. */
 export type InvoicedEvent = {
@@ -2258,7 +2270,7 @@ export type LogIn = {
 };
 
 /** Profile data from the identity provider. */
-export type LoginSays = {
+export type LoginProfile = {
   /** The user's email address. */
   mail?: string;
   /** The user's display name. */
@@ -2903,14 +2915,6 @@ export type News = {
   title?: string;
 };
 
-/** A user with an account received a notification. */
-export type NewsCame = {
-  /** The new notification. */
-  news: News;
-  /** The recipient's user ID. */
-  user: string;
-};
-
 export type NotSoldReason = "no_bids" | "reserve_not_met" | "passed";
 
 /** Record the handover or a dispute of a paid invoice. */
@@ -2927,6 +2931,14 @@ export type NoteInvoice = {
   sale_id: string;
   /** The carrier's tracking number. Visible only to the buyer and the staff. */
   tracking?: string | null;
+};
+
+/** A user with an account received a notification. */
+export type NotificationAdded = {
+  /** The new notification. */
+  news: News;
+  /** The recipient's user ID. */
+  user: string;
 };
 
 /** Object to one of the caller's marks. Each mark allows one objection. */
@@ -3525,6 +3537,18 @@ export type PaymentDetail = "ended" | "left" | "promised";
 /** A way to pay that the staff records by hand. "bank_transfer": A bank transfer. "cash": Cash at the counter. "cheque": A cheque. "card_terminal": The auction house's own card terminal. */
 export type PaymentMethod = "bank_transfer" | "cash" | "cheque" | "card_terminal";
 
+/** The sales by one payment method. */
+export type PaymentMethodFigures = {
+  /** The part of the total that is refunded, or due to be. */
+  gone_back: Money;
+  /** The number of paid orders. */
+  orders: number;
+  /** The total of those orders. */
+  paid: Money;
+  /** The payment method. */
+  way: PaidBy;
+};
+
 /** The status of a payment. "opening": A payment page has been requested from the provider. "open": The user can pay at `url`. "paying_out": Money is being paid out. "paid": The payment is complete. "declined": The provider or the user's bank declined the payment. "lapsed": The user did not pay in time. */
 export type PaymentStage = "opening" | "open" | "paying_out" | "paid" | "declined" | "lapsed";
 
@@ -3535,7 +3559,7 @@ export type Person = {
   /** The language of emails, such as `de`. */
   language?: string;
   /** The name and address from the identity provider, as a fallback for the profile. Filled in by the gateway. */
-  login?: LoginSays;
+  login?: LoginProfile;
   /** The confirmed email address. */
   mail?: string;
   /** Whether the mail server rejected the address as unknown. Notifications are not emailed until it is entered again. */
@@ -3961,6 +3985,22 @@ export type ReceiverNow = {
   signals: Array<SignalNow>;
   /** The URL that webhooks are sent to. */
   url: string;
+};
+
+/** The recipient that was looked up. */
+export type Recipient = {
+  /** For an email address, whether it has an account. For a user ID, whether it has a name, an order or a wallet. */
+  is_known: boolean;
+  /** The account's first name and the initial of its last name. */
+  name?: string;
+};
+
+/** Look up the recipient behind an email address or a user ID, before sending a gift. */
+export type RecipientQuery = {
+  /** An email address. */
+  mail?: string | null;
+  /** A user ID, instead of `mail`. */
+  user?: string | null;
 };
 
 /** Record money that the auction house has received for an invoice, or has sent back. */
@@ -5411,28 +5451,12 @@ export type SpaceWritten = {
   version: number;
 };
 
-/** The sales or check-ins in one interval. */
-export type SpanFigures = {
-  /** The start of the interval. */
-  at: string;
-  /** The number of tickets sold, or of people checked in. */
-  count: number;
-  /** The total of the orders. Absent for check-ins. */
-  money?: Money;
-};
-
 /** A member of a desk's staff. */
 export type Staff = {
   /** The member's role at this desk. */
   role: DeskRole;
   /** The member's user ID. */
   user: string;
-};
-
-/** The accounts that have roles. */
-export type Staff2 = {
-  /** Sorted by email address. */
-  staff: Array<StaffMember>;
 };
 
 /** Statistics of one staff member's requests. */
@@ -5447,6 +5471,12 @@ export type StaffFigures = {
   solved: number;
   /** The member's user ID. */
   user: string;
+};
+
+/** The accounts that have roles. */
+export type StaffList = {
+  /** Sorted by email address. */
+  staff: Array<StaffMember>;
 };
 
 /** An account and its staff roles. */
@@ -5619,20 +5649,6 @@ export type Ticket = {
   ticket_id: string;
 };
 
-/** A user received a ticket from another user. */
-export type TicketCame = {
-  /** The ID of the event. */
-  event_id: string;
-  /** The sender's user ID. */
-  from: string;
-  /** The seat's label. */
-  seat: string;
-  /** The ID of the ticket. */
-  ticket_id: string;
-  /** The recipient's user ID. */
-  user: string;
-};
-
 /** A credit note for a refund made after the invoice was issued, or for the invoice's cancellation. */
 export type TicketCreditNote = {
   /** Whether the note cancels the rest of an invoice that was replaced. No money is refunded for it. */
@@ -5701,6 +5717,20 @@ export type TicketName = {
   order_id: string;
   /** The seats in the order. */
   seats: Array<string>;
+};
+
+/** A user received a ticket from another user. */
+export type TicketReceived = {
+  /** The ID of the event. */
+  event_id: string;
+  /** The sender's user ID. */
+  from: string;
+  /** The seat's label. */
+  seat: string;
+  /** The ID of the ticket. */
+  ticket_id: string;
+  /** The recipient's user ID. */
+  user: string;
 };
 
 /** A ticket for verification at the door. */
@@ -5946,42 +5976,12 @@ export type WatchLot = {
   stop?: boolean;
 };
 
-/** The sales by one payment method. */
-export type WayFigures = {
-  /** The part of the total that is refunded, or due to be. */
-  gone_back: Money;
-  /** The number of paid orders. */
-  orders: number;
-  /** The total of those orders. */
-  paid: Money;
-  /** The payment method. */
-  way: PaidBy;
-};
-
 /** A ticket. */
 export type WhichTicket = {
   /** The event's ID. */
   event_id: string;
   /** The ticket's ID. */
   ticket_id: string;
-};
-
-/** The recipient that was looked up. */
-export type Whom = {
-  /** For an email address, whether it has an account. For a user ID, whether it has a name, an order or a wallet. */
-  is_known: boolean;
-  /** The account's first name and the initial of its last name. */
-  name?: string;
-};
-
-/** Why a request went to its assignee: they had the lowest load of the present agents, unless they were chosen manually. */
-export type Why = {
-  /** For a manual assignment, the user who made it: the assignee, if they took the request themselves. */
-  by?: string;
-  /** The assignee's load before the assignment: the sum of the weights of their open requests. */
-  load: number;
-  /** The number of agents present at the time. */
-  present: number;
 };
 
 /** A seat request: either specific `seats`, or a `quantity` of the best available. */
@@ -6045,6 +6045,39 @@ export type WriteNote = {
   /** Plain text of at most 4,000 bytes. */
   text: string;
 };
+
+/** @deprecated Use `RecipientQuery`. */
+export type AskWhom = RecipientQuery;
+
+/** @deprecated Use `ChatPosition`. */
+export type ChatStands = ChatPosition;
+
+/** @deprecated Use `InvoiceStatus`. */
+export type InvoiceStands = InvoiceStatus;
+
+/** @deprecated Use `LoginProfile`. */
+export type LoginSays = LoginProfile;
+
+/** @deprecated Use `NotificationAdded`. */
+export type NewsCame = NotificationAdded;
+
+/** @deprecated Use `IntervalFigures`. */
+export type SpanFigures = IntervalFigures;
+
+/** @deprecated Use `StaffList`. */
+export type Staff2 = StaffList;
+
+/** @deprecated Use `TicketReceived`. */
+export type TicketCame = TicketReceived;
+
+/** @deprecated Use `PaymentMethodFigures`. */
+export type WayFigures = PaymentMethodFigures;
+
+/** @deprecated Use `Recipient`. */
+export type Whom = Recipient;
+
+/** @deprecated Use `AssignmentReason`. */
+export type Why = AssignmentReason;
 
 /** The code of a rejection. */
 export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed";
@@ -6138,7 +6171,7 @@ export interface Calls {
 }; answer: Tickets };
   confirm_mail: { sent: ConfirmMail; answer: PersonSaved };
   confirm_totp: { sent: ConfirmTotp; answer: RecoveryCodes };
-  correct_invoice: { sent: CorrectInvoice; answer: InvoiceStands };
+  correct_invoice: { sent: CorrectInvoice; answer: InvoiceStatus };
   create_auction: { sent: NewAuction; answer: AuctionCreated };
   create_event: { sent: NewEvent; answer: EventCreated };
   create_item: { sent: NewItem; answer: ItemCreated };
@@ -6153,7 +6186,7 @@ export interface Calls {
   pass_seconds?: number | null;
   rate_per_minute: number;
 }; answer: WaitingRoom };
-  credit_invoice: { sent: CreditInvoice; answer: InvoiceStands };
+  credit_invoice: { sent: CreditInvoice; answer: InvoiceStatus };
   decide_objection: { sent: DecideObjection; answer: Mark };
   desk: { sent: AskDesk; answer: DeskNow };
   desk_figures: { sent: AskFigures; answer: DeskFigures };
@@ -6225,7 +6258,7 @@ export interface Calls {
   invoice: { sent: AskInvoice; answer: InvoicePage };
   invoice_auction: { sent: InvoiceAuction; answer: SaleHead };
   invoice_order: { sent: InvoiceOrder; answer: TicketInvoice };
-  invoice_paddle: { sent: InvoicePaddle; answer: InvoiceStands };
+  invoice_paddle: { sent: InvoicePaddle; answer: InvoiceStatus };
   issue_statements: { sent: IssueStatements; answer: StatementsIssued };
   item: { sent: {
   item_id: string;
@@ -6244,7 +6277,7 @@ export interface Calls {
   look_again: { sent: LookAgain; answer: Order };
   lot: { sent: AskLot; answer: LotPage };
   lot_cost: { sent: AskLotCost; answer: LotCost };
-  mark_read: { sent: MarkRead; answer: ChatStands };
+  mark_read: { sent: MarkRead; answer: ChatPosition };
   mark_sellers_paid: { sent: MarkSellersPaid; answer: ConsignorNumbers };
   move_event: { sent: MoveEvent; answer: SaleRules };
   move_ticket: { sent: MoveTicket; answer: PassedOn };
@@ -6254,7 +6287,7 @@ export interface Calls {
   partial?: boolean;
 } | undefined; answer: OwnSales };
   news: { sent: undefined; answer: OwnNews };
-  note_invoice: { sent: NoteInvoice; answer: InvoiceStands };
+  note_invoice: { sent: NoteInvoice; answer: InvoiceStatus };
   object_to_mark: { sent: ObjectToMark; answer: Mark };
   objections: { sent: {
   /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
@@ -6305,7 +6338,7 @@ export interface Calls {
   pause_waiting_room: { sent: {
   event_id: string;
 }; answer: RoomChanged };
-  pay_invoice: { sent: PayInvoice; answer: InvoiceStands };
+  pay_invoice: { sent: PayInvoice; answer: InvoiceStatus };
   person: { sent: AskPerson; answer: Person };
   personal_data: { sent: PersonalDataQuery; answer: PersonalData };
   place_bid: { sent: {
@@ -6333,7 +6366,7 @@ export interface Calls {
   read_lots: { sent: ReadLots; answer: LotsRead };
   read_news: { sent: ReadNews; answer: PersonSaved };
   read_plan: { sent: ReadPlan; answer: HallPlan };
-  record_payment: { sent: RecordPayment; answer: InvoiceStands };
+  record_payment: { sent: RecordPayment; answer: InvoiceStatus };
   refund_order: { sent: RefundOrder; answer: Order };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
   register_floor_bidder: { sent: RegisterFloorBidder; answer: Paddle };
@@ -6380,7 +6413,7 @@ export interface Calls {
   set_budget: { sent: SetBudget; answer: EntityBudget };
   set_consignors: { sent: SetConsignors; answer: ConsignorNumbers };
   set_desk: { sent: SetDesk; answer: DeskSettings };
-  set_due_date: { sent: SetDueDate; answer: InvoiceStands };
+  set_due_date: { sent: SetDueDate; answer: InvoiceStatus };
   set_exemption: { sent: SetExemption; answer: Paddle };
   set_host: { sent: SetHost; answer: HostSet };
   set_limit: { sent: SetLimit; answer: Paddle };
@@ -6411,7 +6444,7 @@ export interface Calls {
   space_renew: { sent: SpaceRenewal; answer: SpaceLease };
   space_take: { sent: SpaceTake; answer: SpaceFound };
   space_write: { sent: SpaceWrite; answer: SpaceWritten };
-  staff: { sent: undefined; answer: Staff2 };
+  staff: { sent: undefined; answer: StaffList };
   start_auction: { sent: {
   auction_id: string;
 }; answer: AuctionChanged };
@@ -6436,7 +6469,7 @@ export interface Calls {
   unit_command: { sent: UnitCall; answer: UnitOutput };
   unit_find: { sent: UnitFind; answer: UnitPage };
   unit_query: { sent: UnitCall; answer: UnitOutput };
-  use_deposit: { sent: UseDeposit; answer: InvoiceStands };
+  use_deposit: { sent: UseDeposit; answer: InvoiceStatus };
   video: { sent: SaleRing; answer: Video };
   video_key: { sent: SaleRing; answer: VideoKey };
   waiting_order: { sent: {
@@ -6455,7 +6488,7 @@ export interface Calls {
 }; answer: WaitingRoom };
   wallets: { sent: undefined; answer: Wallets };
   watch_lot: { sent: WatchLot; answer: LotNow };
-  whom: { sent: AskWhom; answer: Whom };
+  whom: { sent: RecipientQuery; answer: Recipient };
   withdraw: { sent: Withdraw; answer: Payment };
   withdraw_bid: { sent: {
   auction_id: string;
@@ -6463,6 +6496,6 @@ export interface Calls {
 }; answer: Empty };
   withdraw_gift: { sent: WithdrawGift; answer: Gift };
   withdraw_lot_bid: { sent: WithdrawLotBid; answer: LotNow };
-  write_message: { sent: WriteMessage; answer: ChatStands };
-  write_note: { sent: WriteNote; answer: ChatStands };
+  write_message: { sent: WriteMessage; answer: ChatPosition };
+  write_note: { sent: WriteNote; answer: ChatPosition };
 }

@@ -1,6 +1,6 @@
 /** Type declarations for spacegrid.js. See docs/reference/protocol.md for the protocol, and /openapi.json and /asyncapi.json for the schemas. */
 
-import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, LotEvent, LotNow, Mark, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, PromoterDraw, RefusalCode, RingNotices, SaleHead, SaleRules, Show, ShowCard, TicketCame } from "./calls.js";
+import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, LotEvent, LotNow, Mark, NotificationAdded, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, PromoterDraw, RefusalCode, RingNotices, SaleHead, SaleRules, Show, ShowCard, TicketReceived } from "./calls.js";
 
 export const SUBPROTOCOL: "grid.v1.json";
 
@@ -494,9 +494,9 @@ export interface OwnEvents {
   wallet_posted: Posted;
   payment_changed: PaymentChanged;
   own_order_changed: OrderChanged;
-  ticket_came: TicketCame;
+  ticket_came: TicketReceived;
   own_request_changed: OwnRequestChanged;
-  news_came: NewsCame;
+  news_came: NotificationAdded;
   own_sale_changed: { user: string; sale_id: string };
   mark_changed: Mark;
 }
