@@ -73,6 +73,18 @@ struct Request<'a> {
     timeout: Duration,
 }
 
+impl<'a> Request<'a> {
+    fn command(method: Method, path: &'a str, json: &'a [u8], key: &'a str) -> Self {
+        Self {
+            method,
+            path,
+            body: Some((JSON, json)),
+            key: Some(key),
+            timeout: ATTEMPT_TIMEOUT,
+        }
+    }
+}
+
 /// Why one attempt failed.
 enum Attempt {
     /// The gateway is unreachable.
@@ -211,13 +223,7 @@ impl Api {
         doubt: &Doubt,
     ) -> anyhow::Result<T> {
         let body = serde_json::to_vec(body)?;
-        let request = Request {
-            method: Method::POST,
-            path,
-            body: Some((JSON, &body)),
-            key: Some(key),
-            timeout: ATTEMPT_TIMEOUT,
-        };
+        let request = Request::command(Method::POST, path, &body, key);
         self.request_with_doubt(request, doubt).await
     }
 
@@ -231,13 +237,7 @@ impl Api {
         body: &impl Serialize,
     ) -> anyhow::Result<bool> {
         let (body, key) = (serde_json::to_vec(body)?, random_uuid()?.to_string());
-        let request = &Request {
-            method: Method::POST,
-            path,
-            body: Some((JSON, &body)),
-            key: Some(&key),
-            timeout: ATTEMPT_TIMEOUT,
-        };
+        let request = &Request::command(Method::POST, path, &body, &key);
         let doubt = &Doubt::default();
         let posted = self.at_any_gateway(|gateway| async move {
             match self.attempt(gateway, request, doubt).await {
@@ -267,14 +267,8 @@ impl Api {
     ) -> anyhow::Result<T> {
         let body = serde_json::to_vec(body)?;
         let random = random_uuid()?.to_string();
-        self.request(Request {
-            method,
-            path,
-            body: Some((JSON, &body)),
-            key: Some(key.unwrap_or(&random)),
-            timeout: ATTEMPT_TIMEOUT,
-        })
-        .await
+        let request = Request::command(method, path, &body, key.unwrap_or(&random));
+        self.request(request).await
     }
 
     /// Runs an idempotent admin operation, which may take minutes.

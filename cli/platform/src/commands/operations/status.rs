@@ -6,7 +6,7 @@ use clap::Args;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{clear_screen, plain, table, with_commas};
+use cli_shared::output::{clear_screen, comma_separated, plain, table, with_commas};
 use comfy_table::{Cell, Color};
 use data_pump::database::explain;
 use data_pump::verify::{DatabaseError, DeadLetter, SqlCheckpoint, Verifier};
@@ -294,13 +294,13 @@ fn partition_row(
         .zip(in_sql)
         .map(|(applied, in_sql)| with_commas(applied.saturating_sub(in_sql)));
     let lag = health.lag_entries.values().max().copied();
-    let moving = health.moving.as_ref().map(|moving| {
-        let joining: Vec<String> = moving.joining.iter().map(u64::to_string).collect();
-        match joining.is_empty() {
+    let moving = health
+        .moving
+        .as_ref()
+        .map(|moving| match moving.joining.is_empty() {
             true => "voters change".to_owned(),
-            false => format!("to node {}", joining.join(", ")),
-        }
-    });
+            false => format!("to node {}", comma_separated(&moving.joining)),
+        });
     vec![
         Cell::new(partition),
         state_cell(health.state),
@@ -411,15 +411,11 @@ fn rejected_connections(cluster: &ClusterStatus) -> String {
             ));
         }
         if !status.refused_connections.is_empty() {
-            let counts: Vec<String> = status
-                .refused_connections
-                .iter()
-                .map(|(reason, count)| format!("{count} × {reason}"))
-                .collect();
+            let refused = status.refused_connections.iter();
             text.push_str(&format!(
                 "node {} refused or dropped connections: {}\n",
                 node.node_id,
-                counts.join(", ")
+                comma_separated(refused.map(|(reason, count)| format!("{count} × {reason}")))
             ));
         }
     }

@@ -9,7 +9,7 @@ use clap::Args;
 use cli_shared::api::escape;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::table;
+use cli_shared::output::{comma_separated, table};
 use data_pump::audit::indented_json;
 use gateway::calls::{Call, CallTable, Permission};
 use serde::de::DeserializeOwned;
@@ -61,11 +61,8 @@ pub(crate) async fn run(
         return Err(Failure::Usage(format!("unexpected argument {extra}: {advice}")).into());
     }
     let call = calls.named(name).ok_or_else(|| {
-        let names: Vec<_> = calls.iter().map(Call::standard_name).collect();
-        Failure::Usage(format!(
-            "there is no call {name}; there are {}",
-            names.join(", ")
-        ))
+        let names = comma_separated(calls.iter().map(Call::standard_name));
+        Failure::Usage(format!("there is no call {name}; there are {names}"))
     })?;
     if args.describe {
         let schema = call.request_schema().unwrap_or_else(|| json!({}));

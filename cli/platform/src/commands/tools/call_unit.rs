@@ -3,7 +3,7 @@
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::table;
+use cli_shared::output::{comma_separated, table};
 use data_pump::audit::indented_json;
 use processing_unit::units::manifest::{EntityManifest, Manifest};
 use processing_unit::units::{Address, Json, Kind};
@@ -105,11 +105,10 @@ fn list(context: &Context, entity: &EntityManifest) -> anyhow::Result<()> {
     context.output.result(&all, || {
         let mut rows = table(["call", "kind", "access", "description"]);
         for one in handlers() {
-            let roles: Vec<_> = one.item.role_names().collect();
             rows.add_row([
                 one.item.name.as_str(),
                 one.item.kind.name(),
-                &roles.join(", "),
+                &comma_separated(one.item.role_names()),
                 &one.description,
             ]);
         }

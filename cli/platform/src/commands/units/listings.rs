@@ -225,15 +225,14 @@ fn version_text(unit: &str, active: &VersionInfo) -> String {
             ]);
         }
         let id = if entity.grouped { "GROUP:ID" } else { "ID" };
-        let views: Vec<_> = entity
+        let views = entity
             .views()
-            .map(|(view, _, _)| format!("unit_{unit}.{view}"))
-            .collect();
+            .map(|(view, _, _)| format!("unit_{unit}.{view}"));
         text += &format!(
             "\n\n{unit}/{}/{id}, state version {}; in SQL: {}\n{rows}",
             entity.name,
             entity.state_version,
-            views.join(", ")
+            comma_separated(views)
         );
     }
     for (name, url) in &active.webhooks {

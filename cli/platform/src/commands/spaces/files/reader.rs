@@ -5,6 +5,7 @@ use std::path::Path;
 
 use clap::{Args, ValueEnum};
 use cli_shared::failure::Failure;
+use cli_shared::output::comma_separated;
 use encoding_rs::Encoding;
 use processing_unit::units::Json;
 use processing_unit::units::limits::VALUE_BYTES_MAX;
@@ -241,13 +242,8 @@ impl Reader {
                 }
             )
         };
-        let columns: Vec<String> = self
-            .columns
-            .iter()
-            .filter(|column| !column.name.is_empty())
-            .map(typed)
-            .collect();
-        Ok(format!("columns: {}", columns.join(", ")))
+        let named = self.columns.iter().filter(|column| !column.name.is_empty());
+        Ok(format!("columns: {}", comma_separated(named.map(typed))))
     }
 
     fn rewind(&mut self) -> anyhow::Result<()> {
