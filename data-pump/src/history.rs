@@ -114,7 +114,7 @@ impl FromRow<'_, PgRow> for EncodedChange {
 
 impl EncodedChange {
     /// Gives the decoded `change` this row's log position.
-    pub fn placed<'a>(&self, change: &'a dyn AnyChange) -> LoggedChange<'a> {
+    pub fn with_position<'a>(&self, change: &'a dyn AnyChange) -> LoggedChange<'a> {
         LoggedChange {
             log_index: self.index,
             seq: self.seq,

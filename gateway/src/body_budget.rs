@@ -24,7 +24,7 @@ const PUBLIC_THREADS_MAX: u32 = 2;
 
 /// The part of the budget that a request uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lane {
+pub enum Tier {
     Staff,
     Public,
 }
@@ -93,23 +93,23 @@ impl BodyBudget {
     }
 
     /// Reserves memory for the bytes of a body. Only staff wait for it.
-    pub async fn reserve_receive(&self, lane: Lane, bytes: usize) -> Result<Reservation, Failure> {
-        let (pool, wait) = match lane {
-            Lane::Staff => (&self.staff_received, RESERVE_TIMEOUT),
-            Lane::Public => (&self.public_received, Duration::ZERO),
+    pub async fn reserve_receive(&self, tier: Tier, bytes: usize) -> Result<Reservation, Failure> {
+        let (pool, wait) = match tier {
+            Tier::Staff => (&self.staff_received, RESERVE_TIMEOUT),
+            Tier::Public => (&self.public_received, Duration::ZERO),
         };
         pool.reserve(kib(bytes), wait).await
     }
 
-    /// Reserves memory for a parsed body, and with it one of the lane's threads.
+    /// Reserves memory for a parsed body, and with it one of the tier's threads.
     pub(crate) async fn reserve_parse(
         &self,
-        lane: Lane,
+        tier: Tier,
         bytes: usize,
     ) -> Result<Reservation, Failure> {
-        let (pool, threads) = match lane {
-            Lane::Staff => (&self.staff_parsed, STAFF_THREADS_MAX),
-            Lane::Public => (&self.public_parsed, PUBLIC_THREADS_MAX),
+        let (pool, threads) = match tier {
+            Tier::Staff => (&self.staff_parsed, STAFF_THREADS_MAX),
+            Tier::Public => (&self.public_parsed, PUBLIC_THREADS_MAX),
         };
         pool.reserve(kib(bytes).max(pool.kib / threads), RESERVE_TIMEOUT)
             .await
@@ -147,19 +147,19 @@ mod tests {
     async fn strangers_exhaust_only_their_own_share() {
         let budget = BodyBudget::new(64 * MIB);
         let held = budget
-            .reserve_receive(Lane::Public, MIB / 2)
+            .reserve_receive(Tier::Public, MIB / 2)
             .await
             .expect("room");
         let full = budget
-            .reserve_receive(Lane::Public, 1)
+            .reserve_receive(Tier::Public, 1)
             .await
             .expect_err("full");
         assert_eq!(full.code, ErrorCode::Overloaded);
-        let staff = budget.reserve_receive(Lane::Staff, 12 * MIB).await;
+        let staff = budget.reserve_receive(Tier::Staff, 12 * MIB).await;
         drop((staff.expect("reserved for staff"), held));
         drop(
             budget
-                .reserve_receive(Lane::Public, MIB / 2)
+                .reserve_receive(Tier::Public, MIB / 2)
                 .await
                 .expect("freed"),
         );
@@ -169,14 +169,14 @@ mod tests {
     async fn parsing_waits_for_memory_and_rejects_a_body_that_can_never_fit() {
         let budget = BodyBudget::new(64 * MIB);
         let first = budget
-            .reserve_parse(Lane::Staff, 30 * MIB)
+            .reserve_parse(Tier::Staff, 30 * MIB)
             .await
             .expect("room");
-        let mut second = Box::pin(budget.reserve_parse(Lane::Staff, 30 * MIB));
+        let mut second = Box::pin(budget.reserve_parse(Tier::Staff, 30 * MIB));
         assert!(second.as_mut().now_or_never().is_none());
         drop(first);
         drop(second.await.expect("its turn"));
-        let never = budget.reserve_parse(Lane::Staff, 51 * MIB).await;
+        let never = budget.reserve_parse(Tier::Staff, 51 * MIB).await;
         assert_eq!(
             never.expect_err("too large").code,
             ErrorCode::MessageTooLarge

@@ -35,7 +35,7 @@ pub enum Detail {
     #[serde(serialize_with = "one_field")]
     Count(&'static str, u32),
     /// The fields of a declared domain's rejection.
-    OfDomain(serde_json::Value),
+    DomainFields(serde_json::Value),
 }
 
 const OUTCOME_UNKNOWN: Detail = Detail::Outcome { outcome: "unknown" };

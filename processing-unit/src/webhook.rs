@@ -25,7 +25,7 @@ pub struct Webhook {
 
 impl message::Task for Webhook {
     fn kind(&self) -> JobKind {
-        JobKind::Signal
+        JobKind::Webhook
     }
 }
 
@@ -33,12 +33,14 @@ impl message::Task for Webhook {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WebhookOutcome {
     /// The receiver accepted the webhook.
-    Taken {
+    #[serde(rename = "Taken")]
+    Delivered {
         /// The HTTP status of the response.
         status: u16,
     },
     /// The delivery failed permanently.
-    Refused {
+    #[serde(rename = "Refused")]
+    Failed {
         /// The HTTP status, if there was a response.
         status: Option<u16>,
         /// A description of the error.

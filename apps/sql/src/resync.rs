@@ -171,7 +171,7 @@ async fn replay(
                     place: format!("{partition}:{}:{}", row.index, row.seq),
                     source,
                 })?;
-            project(&mut sets, &row.placed(&change));
+            project(&mut sets, &row.with_position(&change));
         }
         let writing = sets.write(transaction, partition, InsertMode::Tolerant);
         outcome.rows += writing.await?.rows;

@@ -255,7 +255,7 @@ async fn plan_page(
                 format!("change {seq} of entry {index} is unreadable: {error}").into(),
             )
         })?;
-        plan(&mut rows, &row.placed(&change));
+        plan(&mut rows, &row.with_position(&change));
     }
     Ok(Some(rows))
 }

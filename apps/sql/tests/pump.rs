@@ -511,7 +511,7 @@ async fn a_database_from_before_the_log_is_reported_and_not_written_to() {
         let writers = running.status();
         writers
             .iter()
-            .any(|writer| writer.stuck && writer.trouble == Some(WriterErrorKind::ResyncNeeded))
+            .any(|writer| writer.stuck && writer.error_kind == Some(WriterErrorKind::ResyncNeeded))
     };
     while !is_reported() {
         assert!(Instant::now() < deadline, "{:?}", running.status());

@@ -54,14 +54,14 @@ pub enum Step {
     /// The attempt succeeded, and the job continues after this delay.
     Again(Duration),
     /// The job is postponed by this delay, and its failure count is reset. Operators see the reason as its last error.
-    Waits(Duration, String),
+    Postponed(Duration, String),
     /// The service is rate limiting, which does not count against the job.
     Busy,
     /// The service is unreachable. The job is retried without limit, after this delay if one is given.
     Unreachable(Option<Duration>, String),
     /// The service rejected the job. After too many rejections it is given up, until an operator retries it.
-    Refused(String),
-    /// As `Refused`, with at least the delay that the service requested.
+    Rejected(String),
+    /// As `Rejected`, with at least the delay that the service requested.
     RetryAfter(Duration, String),
     /// The job can no longer succeed.
     GivenUp(String),
@@ -70,6 +70,6 @@ pub enum Step {
 impl Step {
     /// The outcome of a job that this build cannot decode.
     pub fn unknown_job() -> Self {
-        Self::Refused("this build does not know what it is".to_owned())
+        Self::Rejected("this build does not know what it is".to_owned())
     }
 }

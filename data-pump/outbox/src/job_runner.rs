@@ -43,7 +43,7 @@ pub trait JobRunner: Debug + Send + Sync {
 
     /// The kinds of job that the grid can have. Each has a series in the metrics.
     fn job_kinds(&self) -> &'static [JobKind] {
-        &[JobKind::Signal, JobKind::Unknown, JobKind::Request]
+        &[JobKind::Webhook, JobKind::Unknown, JobKind::Request]
     }
 
     /// Every name that [`Self::services`] can return. Each has a series in the metrics, whether it is configured or not.

@@ -27,8 +27,8 @@ pub struct ExternalService {
     /// Its host and port, as configured.
     pub host: String,
     /// The current outage; `None` while the service works.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trouble: Option<Outage>,
+    #[serde(rename = "trouble", default, skip_serializing_if = "Option::is_none")]
+    pub outage: Option<Outage>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl MonitoredService {
         ExternalService {
             name: self.name.to_owned(),
             host: self.host.clone(),
-            trouble: self.outages.current(),
+            outage: self.outages.current(),
         }
     }
 }
@@ -267,7 +267,7 @@ mod tests {
         let mut state = OutageState::default();
         let failure = RequestOutcome::Failed("503");
         state.add("open", at(start, 10), failure);
-        let lasts = |state: &OutageState| state.current().map(|trouble| trouble.lasts_s);
+        let lasts = |state: &OutageState| state.current().map(|outage| outage.lasts_s);
         assert_eq!(lasts(&state), Some(0), "a single failure is no outage");
         state.add("watch", at(start, 40), RequestOutcome::Responded);
         state.add("open", at(start, 50), RequestOutcome::Inconclusive);

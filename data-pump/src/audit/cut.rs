@@ -72,7 +72,7 @@ pub(crate) async fn read_cut(
 
 /// Why a cut could not be written.
 #[derive(Debug, thiserror::Error)]
-pub enum CutError {
+pub enum AuditCutError {
     #[error("{0}")]
     Database(#[from] sqlx::Error),
     /// The trail has signed roots, and this node has no key to sign the cut.
@@ -88,7 +88,7 @@ pub(crate) async fn cut_before(
     connection: &mut PgConnection,
     dropped_before_ms: i64,
     key: Option<&AuditKey>,
-) -> Result<(), CutError> {
+) -> Result<(), AuditCutError> {
     let partitions: Vec<(i32, Uuid, i64)> = sqlx::query_as(
         "SELECT c.partition, c.grid_id, max(f.log_index)
          FROM changes f JOIN pump_checkpoint c USING (partition)
@@ -113,7 +113,7 @@ pub(crate) async fn cut_before(
                 .fetch_one(&mut *connection)
                 .await?;
         if is_signed && key.is_none() {
-            return Err(CutError::NoKey);
+            return Err(AuditCutError::NoKey);
         }
         let mut cut = Cut {
             grid_id,

@@ -24,7 +24,7 @@ pub struct LoggedChange<'a> {
 }
 
 /// The changes of a log entry, with their log positions.
-pub fn placed<'a>(
+pub fn logged_changes<'a>(
     kind: &'static dyn UnitKind,
     batch: &'a dyn Batch,
 ) -> impl Iterator<Item = LoggedChange<'a>> {

@@ -376,7 +376,7 @@ async fn write(
     }
     let changes: Vec<_> = decoded
         .iter()
-        .map(|(row, change)| row.placed(&**change))
+        .map(|(row, change)| row.with_position(&**change))
         .collect();
     let number = u32::try_from(partition).unwrap_or(u32::MAX);
     let mut attempt = transaction.begin().await?;

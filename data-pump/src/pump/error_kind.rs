@@ -27,7 +27,8 @@ pub enum WriterErrorKind {
     #[serde(rename = "too_many_parked")]
     TooManyDeadLetters,
     /// A transient error, such as a concurrent pump, a leader change or a deadlock.
-    Passing,
+    #[serde(rename = "passing")]
+    Transient,
 }
 
 fn classify_driver_error(error: &sqlx::Error) -> WriterErrorKind {
@@ -42,7 +43,7 @@ fn classify_driver_error(error: &sqlx::Error) -> WriterErrorKind {
                 WriterErrorKind::DatabaseUnreachable
             } else if code.starts_with("40") || code.starts_with("55") || code == "57014" {
                 // Deadlocks, lock errors, and cancelled or timed-out statements.
-                WriterErrorKind::Passing
+                WriterErrorKind::Transient
             } else {
                 WriterErrorKind::DatabaseRefuses
             }
@@ -91,7 +92,7 @@ impl WriterErrorKind {
                 | WriteError::Paused { .. },
             )
             | WriterFailure::ReplicaStopped
-            | WriterFailure::Snapshot(_) => Self::Passing,
+            | WriterFailure::Snapshot(_) => Self::Transient,
         }
     }
 }

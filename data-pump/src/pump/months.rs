@@ -9,7 +9,7 @@ use sqlx::PgConnection;
 
 use super::jobs::{DATABASE_FINDINGS, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
 use super::shared::PumpContext;
-use crate::audit::cut::CutError;
+use crate::audit::cut::AuditCutError;
 use crate::database::within;
 use crate::schema::months::maintain_months;
 
@@ -69,7 +69,7 @@ pub(super) async fn delete_old(
 }
 
 /// Runs maintenance once. Returns false if the database answers, but has no schema yet.
-async fn run_once(shared: &PumpContext) -> Result<bool, CutError> {
+async fn run_once(shared: &PumpContext) -> Result<bool, AuditCutError> {
     let has_schema = shared.has_schema();
     let mut lease = shared.connections.acquire().await?;
     if !has_schema {

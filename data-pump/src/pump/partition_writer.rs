@@ -113,7 +113,7 @@ impl PartitionWriter {
     pub(super) async fn run(mut self) {
         let Ok(mut leadership) = self.shared.client.leadership(self.partition) else {
             let text = "the grid has no such partition";
-            self.set_error_status(text, true, WriterErrorKind::Passing, None);
+            self.set_error_status(text, true, WriterErrorKind::Transient, None);
             return;
         };
         let mut stop = self.shared.stop.clone();
@@ -370,7 +370,7 @@ impl PartitionWriter {
             }
             if self.shared.is_migrating.load(Ordering::Relaxed) {
                 let text = "the tables are brought up to date, which takes long where there are many changes";
-                self.set_error_status(text, false, WriterErrorKind::Passing, None);
+                self.set_error_status(text, false, WriterErrorKind::Transient, None);
                 self.job.idle();
             }
         }
@@ -551,7 +551,7 @@ impl PartitionWriter {
             status.paused = false;
             status.filling = false;
             status.last_error = Some(error.to_owned());
-            status.trouble = Some(error_kind);
+            status.error_kind = Some(error_kind);
             status.access = access;
             status.stuck = stuck;
         });

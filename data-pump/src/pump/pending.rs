@@ -8,7 +8,7 @@ use grid_core::StateHash;
 use grid_core::erased::Batch;
 use processing_unit::UnitKind;
 
-use crate::projections::values::{LoggedChange, placed};
+use crate::projections::values::{LoggedChange, logged_changes};
 
 /// Unwritten changes: usually one feed slice, at most several small ones.
 pub(super) struct Pending {
@@ -111,7 +111,7 @@ impl<'a> Runs<'a> {
                 let last = self.entries[self.next - 1].index();
                 return Some((run, last));
             }
-            run.extend(placed(kind, *entry));
+            run.extend(logged_changes(kind, *entry));
             self.next += 1;
         }
         self.is_done = true;

@@ -100,12 +100,12 @@ impl RootSchedule {
                 self.job.succeeded();
                 let label = position.partition.to_string();
                 metrics::counter!("pump_audit_roots_total", "partition" => label).increment(roots);
-                status.send_modify(|status| status.audit_trouble = None);
+                status.send_modify(|status| status.audit_error = None);
             }
             Ok(Err(SignError::Tampered(text))) => {
                 lease.release().await;
                 self.job.failed(&text);
-                status.send_modify(|status| status.audit_trouble = Some(text));
+                status.send_modify(|status| status.audit_error = Some(text));
             }
             Ok(Err(SignError::Database(error))) => {
                 lease.discard();

@@ -113,8 +113,8 @@ pub struct WriterStatus {
     /// Why the last attempt failed; `None` once one has succeeded.
     pub last_error: Option<String>,
     /// The category of `last_error`; `None` if there is no error.
-    #[serde(default)]
-    pub trouble: Option<WriterErrorKind>,
+    #[serde(rename = "trouble", default)]
+    pub error_kind: Option<WriterErrorKind>,
     /// Why a reachable database denies access, if that is the error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<AccessError>,
@@ -124,8 +124,8 @@ pub struct WriterStatus {
     #[serde(default)]
     pub roots_unsigned: bool,
     /// Why the audit trail is not signed despite a key: it was edited in the database.
-    #[serde(default)]
-    pub audit_trouble: Option<String>,
+    #[serde(rename = "audit_trouble", default)]
+    pub audit_error: Option<String>,
     /// The time of the oldest change seen and not written, milliseconds since the Unix epoch.
     #[serde(skip)]
     pub oldest_unwritten_at_ms: Option<u64>,
@@ -149,11 +149,11 @@ impl WriterStatus {
             resting: false,
             fence: FenceOutcomes::default(),
             last_error: None,
-            trouble: None,
+            error_kind: None,
             access: None,
             stuck: false,
             roots_unsigned: false,
-            audit_trouble: None,
+            audit_error: None,
             oldest_unwritten_at_ms: None,
         }
     }
@@ -171,8 +171,8 @@ impl WriterStatus {
     /// write, or if there is nothing to write.
     pub(super) fn opened(&mut self, is_caught_up: bool) {
         let is_disproved = matches!(
-            self.trouble,
-            Some(WriterErrorKind::DatabaseUnreachable | WriterErrorKind::Passing)
+            self.error_kind,
+            Some(WriterErrorKind::DatabaseUnreachable | WriterErrorKind::Transient)
         );
         if is_disproved || self.access.is_some() || is_caught_up {
             self.clear_error();
@@ -181,7 +181,7 @@ impl WriterStatus {
 
     pub(super) fn clear_error(&mut self) {
         self.last_error = None;
-        self.trouble = None;
+        self.error_kind = None;
         self.access = None;
         self.stuck = false;
     }
@@ -235,19 +235,19 @@ mod tests {
 
     #[test]
     fn a_successful_open_clears_the_errors_that_it_disproves() {
-        let failing = |trouble| WriterStatus {
+        let failing = |error_kind| WriterStatus {
             last_error: Some("an error".to_owned()),
-            trouble: Some(trouble),
+            error_kind: Some(error_kind),
             ..WriterStatus::new(PartitionId(0))
         };
         let mut outage = failing(WriterErrorKind::DatabaseUnreachable);
         outage.opened(false);
-        assert_eq!((outage.last_error, outage.trouble), (None, None));
+        assert_eq!((outage.last_error, outage.error_kind), (None, None));
         let mut changed = failing(WriterErrorKind::SchemaChanged);
         changed.opened(false);
-        assert_eq!(changed.trouble, Some(WriterErrorKind::SchemaChanged));
+        assert_eq!(changed.error_kind, Some(WriterErrorKind::SchemaChanged));
         changed.opened(true);
-        assert_eq!(changed.trouble, None);
+        assert_eq!(changed.error_kind, None);
     }
 
     #[test]

@@ -12,7 +12,7 @@
 use sqlx::{Connection, PgConnection};
 
 use crate::audit::AuditKey;
-use crate::audit::cut::{CutError, cut_before};
+use crate::audit::cut::{AuditCutError, cut_before};
 use crate::database::execute;
 use crate::reports::YIELD_TO_READERS;
 
@@ -85,7 +85,7 @@ pub async fn maintain_months(
     connection: &mut PgConnection,
     retention_days: u32,
     key: Option<&AuditKey>,
-) -> Result<MonthChanges, CutError> {
+) -> Result<MonthChanges, AuditCutError> {
     let mut months = MonthChanges {
         made: make_months(connection).await?,
         ..MonthChanges::default()

@@ -148,7 +148,7 @@ pub(super) async fn fetch_snapshot(
     Path(id): Path<String>,
     uri: Uri,
 ) -> HttpResult {
-    let moment: Moment = RawRequest::Query(&uri).read_described()?;
+    let moment: Moment = RawRequest::Query(&uri).read_with_hints()?;
     let partition = http::partition(&id)?;
     let node = shared.node()?;
     if let Some(at) = moment.at.map(Timestamp::from_millis) {

@@ -18,7 +18,7 @@ pub(super) async fn revoke(
     if shared.identity.is_trusted() && !shared.app.has_sessions(&shared, user).await? {
         shared.identity.check_session(&operator.caller)?;
     }
-    sessions::end_everywhere(&shared, user, 0).await?;
+    sessions::revoke_user(&shared, user, 0).await?;
     if let Some(audit) = shared.identity.audit() {
         audit.revoked(user_id, operator.caller.address);
     }

@@ -32,7 +32,7 @@ async fn ticket(shared: SharedState, request: AuthenticatedCaller) -> HttpResult
 }
 
 /// Revokes a user's tokens, sessions and emailed links. `newest_s` is the issue time of their newest token, if known.
-pub(crate) async fn end_everywhere(
+pub(crate) async fn revoke_user(
     shared: &Shared,
     user: UserId,
     newest_s: u64,
@@ -49,7 +49,7 @@ async fn logout(shared: SharedState, request: AuthenticatedCaller) -> HttpResult
     let caller = request.caller;
     shared.edge.logout(&caller)?;
     shared.identity.check_session(&caller)?;
-    end_everywhere(&shared, caller.user, caller.issued_at_s).await?;
+    revoke_user(&shared, caller.user, caller.issued_at_s).await?;
     if !shared.identity.is_trusted() {
         record_login("logged_out", &caller);
     }

@@ -98,7 +98,7 @@ impl UnitRoleSets {
     }
 
     /// The sorted names of the roles that a set has in one unit.
-    pub(crate) fn in_unit(&self, set: UnitRoles, unit: &str) -> Result<Vec<String>, Failure> {
+    pub(crate) fn names_in_unit(&self, set: UnitRoles, unit: &str) -> Result<Vec<String>, Failure> {
         if set == UnitRoles::default() {
             return Ok(Vec::new());
         }
@@ -138,10 +138,10 @@ mod tests {
         let store = |roles: &str| sets.store(roles.split(' '), (0, 60));
         let all = store("chat:mod chats:owner host chat:a,chat:b chat:x:y chat:editor");
         assert_eq!(
-            sets.in_unit(all, "chat").expect("stored"),
+            sets.names_in_unit(all, "chat").expect("stored"),
             ["editor", "mod"]
         );
-        assert!(sets.in_unit(all, "cha").expect("stored").is_empty());
+        assert!(sets.names_in_unit(all, "cha").expect("stored").is_empty());
         assert_eq!(all, store("chats:owner chat:editor chat:mod chat:mod"));
         assert!(sets.includes(all, store("chat:mod")));
         assert!(!sets.includes(store("chat:mod"), all));
@@ -155,10 +155,10 @@ mod tests {
         let (short, long) = (store("a:short", (0, 60)), store("a:long", (0, 60)));
         store("a:long", (0, 9 * GRACE_S));
         sets.0.write().bytes = TABLE_BYTES_MAX;
-        assert!(sets.in_unit(store("a:new", (1, 60)), "a").is_err());
+        assert!(sets.names_in_unit(store("a:new", (1, 60)), "a").is_err());
         let new = store("a:new", (2 * GRACE_S, 3 * GRACE_S));
-        assert_eq!(sets.in_unit(new, "a").expect("stored"), ["new"]);
-        assert_eq!(sets.in_unit(long, "a").expect("kept"), ["long"]);
-        assert!(sets.in_unit(short, "a").is_err());
+        assert_eq!(sets.names_in_unit(new, "a").expect("stored"), ["new"]);
+        assert_eq!(sets.names_in_unit(long, "a").expect("kept"), ["long"]);
+        assert!(sets.names_in_unit(short, "a").is_err());
     }
 }

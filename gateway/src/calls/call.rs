@@ -1,7 +1,6 @@
 //! One entry of the call table.
 //!
-//! A *call* is a command or query of the API, served over HTTP and WebSocket. Its `address` is its path parameters. *Stray* fields
-//! are those in a part of the request that the call does not read.
+//! A *call* is a command or query of the API, served over HTTP and WebSocket.
 
 use std::any::TypeId;
 use std::fmt;
@@ -24,11 +23,11 @@ use crate::connection::inbox::Inbox;
 use crate::failure::{Failure, Pending};
 use crate::grid::scatter::Coverage;
 use crate::protocol::code::ErrorCode;
-use crate::protocol::misplaced::{EffectiveRequest, KnownFields, Place, query_as_json};
+use crate::protocol::misplaced::{EffectiveRequest, KnownFields, RequestPart, query_as_json};
 use crate::protocol::page::Paging;
 use crate::protocol::schema::{self, SchemaFn};
 use crate::protocol::shape::BODY_BYTES_MAX;
-use crate::protocol::unknown_fields::{FieldCheck, Purpose};
+use crate::protocol::unknown_fields::{FieldCheck, Strictness};
 use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
@@ -120,7 +119,7 @@ pub struct Call {
     /// The route, with its parameters in braces.
     pub path: &'static str,
     /// The names of those parameters in messages and `grid call`, in order.
-    pub address: Vec<String>,
+    pub path_params: Vec<String>,
     alias: Option<Alias>,
     /// The call's index in the table.
     pub number: usize,
@@ -141,7 +140,7 @@ pub struct Call {
     /// `None` only for commands that need a role.
     pub quota: Option<Quota>,
     /// Whether `PUT` does the same as its own method.
-    pub takes_put: bool,
+    pub accepts_put: bool,
     /// Whether a message may have its fields beside `type`, and not in `data`.
     pub is_flat: bool,
     /// Whether the response names the log position that it reflects.
@@ -150,7 +149,7 @@ pub struct Call {
     pub takes_partial: bool,
     /// Whether it takes `read`, and may then be served from the gateway's cache.
     pub is_cached: bool,
-    pub purpose: Purpose,
+    pub strictness: Strictness,
     summary: Option<&'static str>,
     pub request: Option<SchemaFn>,
     pub response: SchemaFn,
@@ -188,7 +187,7 @@ impl Call {
             quota: (method == Method::GET).then_some(Quota::Requests),
             method,
             path,
-            address: path_param_names(path),
+            path_params: path_param_names(path),
             alias: None,
             number: 0,
             action: Action {
@@ -207,12 +206,12 @@ impl Call {
             has_raw_values: false,
             guard: None,
             inbox: None,
-            takes_put: false,
+            accepts_put: false,
             is_flat: false,
             is_positioned: signature.is_positioned,
             takes_partial: signature.takes_partial,
             is_cached: false,
-            purpose: Purpose::Act,
+            strictness: Strictness::Typos,
             summary: None,
             request: signature.request,
             response: signature.response,
@@ -246,7 +245,7 @@ impl Call {
 
     /// The call creates an entity whose terms cannot be corrected later, so `check` may reject unknown fields.
     pub const fn creates(mut self, check: FieldCheck) -> Self {
-        self.purpose = Purpose::Create(check);
+        self.strictness = Strictness::TyposAnd(check);
         self.responds_201()
     }
 
@@ -294,14 +293,14 @@ impl Call {
     }
 
     pub const fn or_put(mut self) -> Self {
-        self.takes_put = true;
+        self.accepts_put = true;
         self
     }
 
-    /// The call's WebSocket message has its fields beside `type`.
+    /// The call's WebSocket message has its fields at the top level, instead of inside `data`.
     pub const fn flat(mut self) -> Self {
         // The call's reader must accept flat messages, as `Self::read` does.
-        assert!(!self.address.is_empty(), "a flat call names its entity");
+        assert!(!self.path_params.is_empty(), "a flat call names its entity");
         self.is_flat = true;
         self
     }
@@ -363,7 +362,7 @@ impl Call {
     /// The JSON Schema of the request, including the route's parameters; `None` if it has no fields.
     #[must_use]
     pub fn request_schema(&self) -> Option<Value> {
-        schema::with_path_params(self.fields(), &self.address)
+        schema::with_path_params(self.fields(), &self.path_params)
     }
 
     /// The schema of the request without the parts of its path.
@@ -389,11 +388,11 @@ impl Call {
 
     /// The route's parameters, as a message gives them.
     pub fn path_params_in<'a>(&self, sent: RawRequest<'a>) -> Result<PathValues<'a>, Failure> {
-        sent.address(&self.address)
+        sent.path_values(&self.path_params)
     }
 
     fn named_path_values<'a>(&'a self, path_values: &'a PathValues<'_>) -> Vec<(&'a str, &'a str)> {
-        let parts = self.address.iter().zip(path_values.iter().flatten());
+        let parts = self.path_params.iter().zip(path_values.iter().flatten());
         parts
             .map(|(name, part)| (name.as_str(), part.as_str()))
             .collect()
@@ -408,12 +407,12 @@ impl Call {
         ))
     }
 
-    /// Rejects the [misplaced](crate::protocol::misplaced) fields of the JSON object `stray`.
-    pub(crate) fn check_stray(
+    /// Rejects the [misplaced](crate::protocol::misplaced) fields of the JSON object `unread`.
+    pub(crate) fn reject_misplaced(
         &self,
         by: Requester<'_>,
         (path_values, sent): (&PathValues<'_>, RawRequest<'_>),
-        stray: &str,
+        unread: &str,
     ) -> Result<(), Failure> {
         let (known, denies_unknown) = self.known.get_or_init(|| {
             let schema = self.request_schema().unwrap_or_default();
@@ -427,14 +426,16 @@ impl Call {
             RawRequest::Query(uri) => {
                 query = query_as_json(uri.query());
                 (
-                    Place::Query,
+                    RequestPart::Query,
                     query.as_str(),
                     self.named_path_values(path_values),
                 )
             }
-            RawRequest::Body(json) => (Place::Body, json, self.named_path_values(path_values)),
-            RawRequest::Data(json) => (Place::Data, json, Vec::new()),
-            RawRequest::Message(json) => (Place::Envelope, json, Vec::new()),
+            RawRequest::Body(json) => {
+                (RequestPart::Body, json, self.named_path_values(path_values))
+            }
+            RawRequest::Data(json) => (RequestPart::Data, json, Vec::new()),
+            RawRequest::Message(json) => (RequestPart::Envelope, json, Vec::new()),
         };
         // Calls that take unknown fields leave the name `user` to their clients.
         let is_personal = matches!(self.permission(), Permission::LoggedIn | Permission::Owner)
@@ -443,10 +444,10 @@ impl Call {
             path: &path,
             is_command: self.is_command(),
             key: by.key,
-            only_for: is_personal.then_some(by.user().0),
+            required_user: is_personal.then_some(by.user().0),
             ..EffectiveRequest::new(known, place, json)
         };
-        effective.check(stray).map_err(Failure::bad_request)
+        effective.check(unread).map_err(Failure::bad_request)
     }
 
     /// Looks for misplaced fields in a body, unless all of it was decoded. `ignored` is `None` if decoding failed.
@@ -459,7 +460,7 @@ impl Call {
         let is_all_read = self.takes_input() && ignored.is_some_and(Vec::is_empty);
         match request.1 {
             RawRequest::Body(json) | RawRequest::Data(json) if !is_all_read => {
-                self.check_stray(by, request, json)
+                self.reject_misplaced(by, request, json)
             }
             // A flat message is checked with its envelope, and a query string by its route.
             _ => Ok(()),

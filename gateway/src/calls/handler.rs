@@ -54,7 +54,7 @@ impl Call {
         Self::with_reader(name, route, who, serve, Self::read_query)
     }
 
-    /// A [flat](Self::flat) call that does not look for typos beside `type`, which makes its messages cheaper to read.
+    /// A [flat](Self::flat) call whose WebSocket messages are not checked for misspelt fields, which makes them cheaper to read.
     pub fn lenient<I: PathParams, S: Input, A: CallResponse>(
         name: &'static str,
         route: (Method, &'static str),
@@ -90,9 +90,9 @@ impl Call {
         let raw = match raw {
             _ if !self.takes_input() => RawRequest::Data("null"),
             RawRequest::Query(_) | RawRequest::Message(_) => raw,
-            _ => return raw.read_all(self.purpose, &self.address),
+            _ => return raw.read_checking_typos(self.strictness, &self.path_params),
         };
-        Ok((raw.read_described()?, Vec::new()))
+        Ok((raw.read_with_hints()?, Vec::new()))
     }
 
     /// [`Self::read`] for a command that is not flat: its fields are in a body or in a message's `data`.
@@ -101,7 +101,7 @@ impl Call {
             true => raw,
             false => RawRequest::Data("null"),
         };
-        raw.read_all(self.purpose, &self.address)
+        raw.read_checking_typos(self.strictness, &self.path_params)
     }
 
     /// [`Self::read`] for a query that is not flat: its fields are in a query string or in a message's `data`.

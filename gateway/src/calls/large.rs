@@ -15,7 +15,7 @@ use super::guard::entity_in;
 use super::operation::Requester;
 use super::raw_request::{PathValues, RawRequest};
 use crate::auth::Caller;
-use crate::body_budget::{Lane, Reservation, parsing_bytes};
+use crate::body_budget::{Reservation, Tier, parsing_bytes};
 use crate::effects;
 use crate::failure::Failure;
 use crate::protocol::shape;
@@ -33,7 +33,7 @@ pub(crate) struct LargeRequest {
     path_values: [Option<String>; 2],
     /// The guard, if the start of the body did not name the entity.
     pending_guard: Option<&'static dyn BodyGuard>,
-    lane: Lane,
+    tier: Tier,
     _received: Reservation,
 }
 
@@ -55,19 +55,19 @@ impl LargeRequest {
         let is_authorised = call.guard.is_some()
             || call.permission().needs_staff_role()
             || quotas::has_staff_role(shared, by.caller);
-        let lane = match is_authorised {
-            true => Lane::Staff,
-            false => Lane::Public,
+        let tier = match is_authorised {
+            true => Tier::Staff,
+            false => Tier::Public,
         };
         Ok(Self {
-            _received: shared.body_budget.reserve_receive(lane, length).await?,
+            _received: shared.body_budget.reserve_receive(tier, length).await?,
             shared: Arc::clone(shared),
             call,
             caller: by.caller,
             key: by.key.map(str::to_owned),
             path_values: path_values.clone().map(|part| part.map(Text::into_string)),
             pending_guard: call.guard.filter(|_| entity.is_none()),
-            lane,
+            tier,
         })
     }
 
@@ -77,7 +77,7 @@ impl LargeRequest {
         body: Vec<u8>,
         form: fn(&str) -> RawRequest<'_>,
     ) -> Result<CallResult, Failure> {
-        let lane = self.lane;
+        let tier = self.tier;
         let scan = move || {
             let json = shape::checked_text(body)?;
             let entity = self
@@ -87,10 +87,10 @@ impl LargeRequest {
             let bytes = parsing_bytes(&json).max(json.len() * per_byte);
             Ok::<_, Failure>((json, entity, bytes, self))
         };
-        let (json, entity, bytes, this) = match lane {
+        let (json, entity, bytes, this) = match tier {
             // Such a body has at most 256 KiB, and each further thread would keep memory of its own.
-            Lane::Public => scan()?,
-            Lane::Staff => spawn_blocking(scan).await.map_err(|_| interrupted())??,
+            Tier::Public => scan()?,
+            Tier::Staff => spawn_blocking(scan).await.map_err(|_| interrupted())??,
         };
         if let Some(guard) = this.pending_guard.filter(|_| entity.is_some()) {
             let context = context_for(&this.shared, this.requester(), this.call);
@@ -99,7 +99,7 @@ impl LargeRequest {
         let parsed = this
             .shared
             .body_budget
-            .reserve_parse(this.lane, bytes)
+            .reserve_parse(this.tier, bytes)
             .await?;
         // The handler converts and encodes the body between its awaits, so all of it runs on that thread. Like any other
         // request, it ends at its next await when the client goes away.

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use crate::failure::Failure;
 use crate::protocol::text::Text;
 use crate::protocol::type_errors;
-use crate::protocol::unknown_fields::{self, Purpose, schema_of};
+use crate::protocol::unknown_fields::{self, Strictness, schema_of};
 
 /// The source of a call's fields. Its JSON has a safe [shape](crate::protocol::shape).
 #[derive(Clone, Copy, Debug)]
@@ -41,7 +41,7 @@ impl<'a> RawRequest<'a> {
     }
 
     /// Like [`Self::read`], with the expected form of a field in its error.
-    pub(crate) fn read_described<T: DeserializeOwned + JsonSchema>(self) -> Result<T, Failure> {
+    pub(crate) fn read_with_hints<T: DeserializeOwned + JsonSchema>(self) -> Result<T, Failure> {
         self.parse(schema_of::<T>)
     }
 
@@ -53,7 +53,7 @@ impl<'a> RawRequest<'a> {
             let fails = |prefix: &str| {
                 serde_json::from_str::<T>(prefix).is_err_and(|error| error.is_data())
             };
-            Failure::bad_request(type_errors::in_json(
+            Failure::bad_request(type_errors::explain_json(
                 &error.to_string(),
                 (self.json(), &schema()),
                 &fails,
@@ -62,13 +62,13 @@ impl<'a> RawRequest<'a> {
     }
 
     /// Parses the request, lists its ignored fields, and rejects likely typos. A message may also have the fields in `path_params`.
-    pub(super) fn read_all<T: DeserializeOwned + JsonSchema>(
+    pub(super) fn read_checking_typos<T: DeserializeOwned + JsonSchema>(
         self,
-        purpose: Purpose,
+        strictness: Strictness,
         path_params: &[String],
     ) -> Result<(T, Vec<String>), Failure> {
         let is_expected = |name: &str| self.is_expected(name, path_params);
-        unknown_fields::read(self.json(), purpose, &is_expected).map_err(Failure::bad_request)
+        unknown_fields::read(self.json(), strictness, &is_expected).map_err(Failure::bad_request)
     }
 
     /// Whether a field that the request's type lacks belongs to the path parameters or the envelope.
@@ -96,7 +96,7 @@ impl<'a> RawRequest<'a> {
                 .deserialize_map(FieldPicker(fields, &mut parts));
             read.map_err(|error| {
                 let schema = json!({"type": "object", "additionalProperties": {"type": "string"}});
-                Failure::bad_request(type_errors::in_json(
+                Failure::bad_request(type_errors::explain_json(
                     &error.to_string(),
                     (self.json(), &schema),
                     &|_| false,
@@ -107,7 +107,7 @@ impl<'a> RawRequest<'a> {
     }
 
     /// The route's parameters from a message, by field name.
-    pub fn address(self, fields: &[String]) -> Result<PathValues<'a>, Failure> {
+    pub fn path_values(self, fields: &[String]) -> Result<PathValues<'a>, Failure> {
         let parts = self.pick(fields)?;
         match fields.iter().zip(&parts).find(|(_, part)| part.is_none()) {
             Some((field, _)) => Err(Failure::bad_request(format!("`{field}` is missing"))),
@@ -123,7 +123,7 @@ pub(super) fn query_fields<T: DeserializeOwned>(
 ) -> Result<T, Failure> {
     match Query::try_from_uri(uri) {
         Ok(Query(fields)) => Ok(fields),
-        Err(error) => Err(Failure::bad_request(type_errors::in_query(
+        Err(error) => Err(Failure::bad_request(type_errors::explain_query(
             &error.body_text(),
             &schema(),
         ))),

@@ -32,7 +32,7 @@ impl TopicKind {
     }
 
     /// The topic's entity, given the ID in a message. A topic that is open to anybody has only one.
-    pub fn about(&self, id: Option<Uuid>) -> Uuid {
+    pub fn entity_id(&self, id: Option<Uuid>) -> Uuid {
         id.filter(|_| self.who != Permission::Public)
             .unwrap_or(self.default_id)
     }

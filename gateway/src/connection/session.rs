@@ -457,7 +457,7 @@ impl Session {
                     self.socket.push_text(message);
                 }
                 for event in due.iter().flatten() {
-                    self.socket.push(event.frame.wire().clone());
+                    self.socket.push(event.frame.wire_bytes().clone());
                 }
             }
             Err(reply) => {
@@ -493,7 +493,7 @@ impl Session {
         let mut took = false;
         while let Some(delivery) = self.outlet.take() {
             took = true;
-            self.socket.push(delivery.frame.wire().clone());
+            self.socket.push(delivery.frame.wire_bytes().clone());
         }
         took
     }

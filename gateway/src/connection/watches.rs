@@ -63,7 +63,7 @@ impl Watches {
         let before = socket.waiting();
         // Takes go on while writes are blocked, because other connections' takers queue behind them.
         while let Some(WorkOutcome::Reply(reply)) = self.takes.take_done(cx) {
-            self.unread_bytes += reply.wire().len();
+            self.unread_bytes += reply.wire_bytes().len();
             socket.push(reply.into_wire());
         }
         if socket.blocked_since.is_none() {

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use tracing::Instrument;
 
 use super::admission::WorkPermit;
-use super::strays;
+use super::unread_fields;
 use crate::auth::Caller;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::large::LargeRequest;
@@ -34,7 +34,7 @@ use crate::quotas::has_staff_role;
 use crate::shared::Shared;
 use crate::spaces::limit_batch_reads;
 use crate::spaces::watch::Watch;
-use crate::topics::{Opening, ResumeRequest, Subscriber};
+use crate::topics::{InitialMessages, ResumeRequest, Subscriber};
 
 /// The maximum size of a list in a WebSocket reply. Many replies can queue up for a client that does not read.
 const LONG_RESPONSE_BYTES_MAX: usize = 128 << 10;
@@ -46,7 +46,7 @@ pub(crate) enum WorkOutcome {
     /// A subscription is open, with its first messages, or failed to open, with the serialised error reply.
     Opened {
         topic: Topic,
-        result: Result<Opening, Bytes>,
+        result: Result<InitialMessages, Bytes>,
     },
     Resubscribe(Box<Resubscribe>),
     /// The watch of a space was admitted, with this reply.
@@ -235,7 +235,7 @@ fn check_fields_and_begin<'a>(
         for fields in &call.unread_fields {
             // A message has no URL, and so no path values.
             let request = (message.call, &[None, None], message.raw());
-            strays::check((shared, Requester { caller, key }), request, fields).await?;
+            unread_fields::check((shared, Requester { caller, key }), request, fields).await?;
         }
         begin(shared, (&caller, key), message)?.await
     })
@@ -254,7 +254,7 @@ fn begin<'a>(
     // `Call::begin` rejects a message that is too long for its call without parsing it.
     if json.len() <= SMALL_BYTES_MAX || call.has_raw_values || json.len() > call.bytes_max {
         let mut buffer = [0; _];
-        let path_values = call_message.address(&mut buffer)?;
+        let path_values = call_message.path_values(&mut buffer)?;
         return call.begin((shared, by), (&path_values, raw), Read::Linearizable);
     }
     let path_values = call.path_params_in(raw)?;

@@ -46,7 +46,7 @@ impl Frame {
     }
 
     /// The whole frame, including its header.
-    pub(crate) fn wire(&self) -> &Bytes {
+    pub(crate) fn wire_bytes(&self) -> &Bytes {
         &self.wire
     }
 
@@ -92,10 +92,13 @@ mod tests {
             let mut expected = Vec::new();
             let made = TungsteniteFrame::message(payload.clone(), OpCode::Data(Data::Text), true);
             made.format(&mut expected).expect("in memory");
-            assert_eq!(frame.wire(), &expected, "{bytes}");
+            assert_eq!(frame.wire_bytes(), &expected, "{bytes}");
             assert_eq!(frame.payload(), payload);
             let pooled = Frame::pooled(&<[_; 2]>::from(payload.split_at(bytes / 2)));
-            assert_eq!((pooled.wire(), pooled.payload()), (frame.wire(), payload));
+            assert_eq!(
+                (pooled.wire_bytes(), pooled.payload()),
+                (frame.wire_bytes(), payload)
+            );
         }
     }
 }

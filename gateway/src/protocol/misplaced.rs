@@ -52,7 +52,7 @@ impl KnownFields {
 
 /// The part of a request from which its fields are read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum RequestPart {
     Query,
     Body,
     Data,
@@ -61,7 +61,7 @@ pub(crate) enum Place {
     Input,
 }
 
-impl Place {
+impl RequestPart {
     const fn description(self) -> &'static str {
         match self {
             Self::Query => "in the query string",
@@ -77,7 +77,7 @@ impl Place {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EffectiveRequest<'a> {
     pub(crate) known: &'a KnownFields,
-    pub(crate) place: Place,
+    pub(crate) place: RequestPart,
     /// The JSON object in that place.
     pub(crate) json: &'a str,
     /// The names and values of the path's parameters.
@@ -86,12 +86,12 @@ pub(crate) struct EffectiveRequest<'a> {
     pub(crate) is_command: bool,
     pub(crate) key: Option<&'a str>,
     /// The caller, if the request cannot act for another `user`.
-    pub(crate) only_for: Option<Uuid>,
+    pub(crate) required_user: Option<Uuid>,
 }
 
 impl<'a> EffectiveRequest<'a> {
     /// A query without path parameters.
-    pub(crate) const fn new(known: &'a KnownFields, place: Place, json: &'a str) -> Self {
+    pub(crate) const fn new(known: &'a KnownFields, place: RequestPart, json: &'a str) -> Self {
         Self {
             known,
             place,
@@ -99,15 +99,15 @@ impl<'a> EffectiveRequest<'a> {
             path: &[],
             is_command: false,
             key: None,
-            only_for: None,
+            required_user: None,
         }
     }
 
-    /// Checks the fields of `stray`, a JSON object from any part of the request.
+    /// Checks the fields of `unread`, a JSON object from any part of the request.
     ///
     /// # Errors
     /// A message that names the first field that would be ignored, and its proper place.
-    pub(crate) fn check(&self, stray: &str) -> Result<(), String> {
+    pub(crate) fn check(&self, unread: &str) -> Result<(), String> {
         let given = LazyCell::new(|| {
             let mut given = BTreeMap::new();
             each_field(self.json, &mut |name, value| {
@@ -118,7 +118,7 @@ impl<'a> EffectiveRequest<'a> {
             given
         });
         let mut result = Ok(());
-        each_field(stray, &mut |name, value| {
+        each_field(unread, &mut |name, value| {
             if result.is_ok() && value != "null" {
                 result = self.check_field((name, value), || given.get(name).copied());
             }
@@ -165,7 +165,7 @@ impl<'a> EffectiveRequest<'a> {
             "dry_run" if self.is_command && !is_same(value, "false") => {
                 Err("`dry_run` is not supported by this command: leave it out to run the command")
             }
-            "user" if self.only_for.is_some_and(is_other) => {
+            "user" if self.required_user.is_some_and(is_other) => {
                 Err("`user` is not supported by this call, which acts for the caller: leave it out")
             }
             _ => Ok(()),

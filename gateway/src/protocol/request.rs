@@ -13,7 +13,7 @@ use uuid::fmt::Hyphenated;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::envelope_fields::Fields;
-use super::misplaced::{self, EffectiveRequest, KnownFields, Place};
+use super::misplaced::{self, EffectiveRequest, KnownFields, RequestPart};
 use super::pace::{Pace, UpdatesPerS};
 use super::space::WatchRequest;
 use super::text::Text;
@@ -89,7 +89,7 @@ impl<'m> CallMessage<'m> {
     }
 
     /// The route's parameters. An ID that the envelope has parsed is written to `buffer`, which saves a pass over the message.
-    pub fn address<'a>(
+    pub fn path_values<'a>(
         &'a self,
         buffer: &'a mut [u8; Hyphenated::LENGTH],
     ) -> Result<calls::PathValues<'a>, Failure> {
@@ -240,7 +240,7 @@ impl<'a> Fields<'a> {
                 let call = table.named(name).ok_or("unknown `type`")?;
                 let has_entity_id = self.auction_id.or(self.event_id).is_some();
                 let is_flat = call.is_flat && (has_entity_id || self.data.is_none());
-                let entity = match call.address.as_slice() {
+                let entity = match call.path_params.as_slice() {
                     [field] if is_flat && field == "auction_id" => self.auction_id,
                     [field] if is_flat && field == "event_id" => self.event_id,
                     _ => None,
@@ -321,7 +321,7 @@ impl<'a> Fields<'a> {
     fn checked_topic(&self, message: &str, table: &CallTable) -> Result<Topic, String> {
         if let Some(data) = self.data {
             let known = KnownFields::named(&SUBSCRIPTION_FIELDS);
-            EffectiveRequest::new(&known, Place::Envelope, message).check(data.get())?;
+            EffectiveRequest::new(&known, RequestPart::Envelope, message).check(data.get())?;
         }
         let topic = self.topic(table)?;
         let is_named_twice = self.topic.is_none() || self.entity.is_some();
@@ -366,7 +366,7 @@ impl<'a> Fields<'a> {
             }
             (None, None, Some(name)) => {
                 let known = table.topic(name).ok_or("unknown `topic`")?;
-                let id = known.about(self.topic_id);
+                let id = known.entity_id(self.topic_id);
                 Ok(Topic::Declared(known.name, id))
             }
             _ => Err("either `auction_id` or `event_id` is needed, or a `topic`".to_owned()),

@@ -27,7 +27,7 @@ enum Step {
 
 /// Explains the `message` of `serde_json` for the document `json`. `schema` may be null. `fails` says whether a prefix of the
 /// document has the error too.
-pub(crate) fn in_json(
+pub(crate) fn explain_json(
     message: &str,
     (json, schema): (&str, &Value),
     fails: &dyn Fn(&str) -> bool,
@@ -50,7 +50,7 @@ pub(crate) fn in_json(
 }
 
 /// Explains the message of axum's parser for query strings: `Failed to …: FIELD: REASON`.
-pub(crate) fn in_query(message: &str, schema: &Value) -> String {
+pub(crate) fn explain_query(message: &str, schema: &Value) -> String {
     let located = message.split_once(": ").map_or(message, |(_, rest)| rest);
     match located
         .split_once(": ")

@@ -31,13 +31,13 @@ pub const NEWER_FIELDS: [&str; 9] = [
     "about", "billing", "capacity", "code", "codes", "groups", "phases", "rank", "total",
 ];
 
-/// The kind of request, which determines how strictly unknown fields are treated.
+/// Which unknown fields are rejected instead of ignored.
 #[derive(Clone, Copy, Debug)]
-pub enum Purpose {
-    /// Creates an entity with lasting terms.
-    Create(FieldCheck),
-    /// Acts on an existing entity.
-    Act,
+pub enum Strictness {
+    /// Likely typos, and the fields that the check rejects: for requests that create an entity with lasting terms.
+    TyposAnd(FieldCheck),
+    /// Only likely typos.
+    Typos,
 }
 
 /// The reason to reject an unknown field of this name, if any.
@@ -49,7 +49,7 @@ pub type FieldCheck = fn(&str) -> Option<String>;
 /// A short message if the document is invalid, or has an unknown field that is probably a mistake.
 pub fn read<T: DeserializeOwned + JsonSchema>(
     json: &str,
-    purpose: Purpose,
+    strictness: Strictness,
     is_expected: &dyn Fn(&str) -> bool,
 ) -> Result<(T, Vec<String>), String> {
     let mut value = None;
@@ -57,7 +57,7 @@ pub fn read<T: DeserializeOwned + JsonSchema>(
         value = Some(T::deserialize(parser)?);
         Ok(())
     };
-    let ignored = read_with(json, (&mut decode, schema_of::<T>), purpose, is_expected)?;
+    let ignored = read_with(json, (&mut decode, schema_of::<T>), strictness, is_expected)?;
     Ok((value.expect("decoded without an error"), ignored))
 }
 
@@ -70,7 +70,7 @@ type Decode<'a> = &'a mut dyn FnMut(Parser<'_, '_, '_>) -> serde_json::Result<()
 fn read_with(
     json: &str,
     (decode, schema): (Decode<'_>, fn() -> Arc<Value>),
-    purpose: Purpose,
+    strictness: Strictness,
     is_expected: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<String>, String> {
     let decode = RefCell::new(decode);
@@ -86,14 +86,14 @@ fn read_with(
     };
     let has_ignored = parse(json).map_err(|error| {
         let fails = |prefix: &str| parse(prefix).is_err_and(|error| error.is_data());
-        type_errors::in_json(&error.to_string(), (json, &schema()), &fails)
+        type_errors::explain_json(&error.to_string(), (json, &schema()), &fails)
     })?;
     let mut ignored = BTreeSet::new();
     if has_ignored {
         let mut given: Map<String, Value> =
             serde_json::from_str(json).map_err(|error| shape::reason(&error))?;
         given.retain(|name, _| !is_expected(name));
-        collect_unknown((&given.into(), &schema()), "", purpose, &mut ignored)?;
+        collect_unknown((&given.into(), &schema()), "", strictness, &mut ignored)?;
     }
     Ok(ignored.into_iter().collect())
 }
@@ -113,14 +113,14 @@ fn cached_schema(id: Cow<'static, str>, describe: SchemaFn) -> Arc<Value> {
 fn collect_unknown(
     (value, schema): (&Value, &Value),
     path: &str,
-    purpose: Purpose,
+    strictness: Strictness,
     ignored: &mut BTreeSet<String>,
 ) -> Result<(), String> {
     if let Value::Array(items) = value {
         let path = format!("{path}[]");
         let mut items = items.iter();
         return items.try_for_each(|item| {
-            collect_unknown((item, &schema["items"]), &path, purpose, ignored)
+            collect_unknown((item, &schema["items"]), &path, strictness, ignored)
         });
     }
     let (Value::Object(given), Value::Object(known)) = (value, &schema["properties"]) else {
@@ -131,12 +131,12 @@ fn collect_unknown(
         let shown = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
         let path = format!("{path}{dot}{shown}");
         if let Some(schema) = known.get(name) {
-            collect_unknown((value, schema), &path, purpose, ignored)?;
+            collect_unknown((value, schema), &path, strictness, ignored)?;
         } else if ignored.len() < IGNORED_FIELDS_MAX && !ignored.contains(&path) {
             let missing = known.keys().filter(|field| {
                 !given.contains_key(*field) && !NEWER_FIELDS.contains(&field.as_str())
             });
-            if let Some(rejection_reason) = rejection_reason(name, missing, purpose) {
+            if let Some(rejection_reason) = rejection_reason(name, missing, strictness) {
                 return Err(format!("`{path}` {rejection_reason}"));
             }
             ignored.insert(path);
@@ -149,14 +149,14 @@ fn collect_unknown(
 fn rejection_reason<'a>(
     name: &str,
     mut missing: impl Iterator<Item = &'a String>,
-    purpose: Purpose,
+    strictness: Strictness,
 ) -> Option<String> {
     if let Some(meant) = missing.find(|field| resembles(name, field)) {
         return Some(format!("is no field of this request; `{meant}` is"));
     }
-    match purpose {
-        Purpose::Create(check) => check(name),
-        Purpose::Act => None,
+    match strictness {
+        Strictness::TyposAnd(check) => check(name),
+        Strictness::Typos => None,
     }
 }
 

@@ -105,7 +105,7 @@ pub(super) fn command<S: Input, A: CallResponse>(
 }
 
 fn decode<S: Input>(_: &Call, sent: RawRequest<'_>) -> Decoded<S> {
-    Ok((sent.read_described()?, Vec::new()))
+    Ok((sent.read_with_hints()?, Vec::new()))
 }
 
 /// Replaces the answer of a read that exceeds its `batch` message's limit. `bytes` counts the earlier ones.

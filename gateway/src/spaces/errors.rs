@@ -47,7 +47,7 @@ pub(super) fn failure_of(rejection: Rejection, roles: Roles) -> Failure {
         Code::NoIndex => Failure::refused(INDEX_NEEDED, message),
         Code::VersionConflict => {
             let detail = json!({"version": rejection.version.unwrap_or(0)});
-            Failure::refused(VERSION_CONFLICT, message).with(Detail::OfDomain(detail))
+            Failure::refused(VERSION_CONFLICT, message).with(Detail::DomainFields(detail))
         }
         Code::LeaseLost => Failure::refused(LEASE_LOST, message),
         Code::InvalidValue => Failure::refused(INVALID_ENTRY, message),
@@ -66,5 +66,5 @@ pub(super) fn failure_of(rejection: Rejection, roles: Roles) -> Failure {
 pub(super) fn with_batch_position(failure: Failure, position: usize) -> Failure {
     let mut detail = json!(failure.detail);
     detail["operation"] = position.into();
-    failure.with(Detail::OfDomain(detail))
+    failure.with(Detail::DomainFields(detail))
 }

@@ -70,8 +70,8 @@ pub(crate) struct SpacePage {
 
 fn decode(_: &Call, sent: RawRequest<'_>) -> Decoded<SpaceQuery> {
     let query = match sent {
-        RawRequest::Query(uri) => SpaceQuery::in_url(uri, None)?.0,
-        _ => sent.read_described()?,
+        RawRequest::Query(uri) => SpaceQuery::from_url(uri, None)?.0,
+        _ => sent.read_with_hints()?,
     };
     Ok((query, Vec::new()))
 }
@@ -93,7 +93,7 @@ async fn serve(
 
 impl SpaceQuery {
     /// `in_path` is the space that the URL's path names.
-    pub(crate) fn in_url(uri: &Uri, in_path: Option<&str>) -> Result<(Self, Coverage), Failure> {
+    pub(crate) fn from_url(uri: &Uri, in_path: Option<&str>) -> Result<(Self, Coverage), Failure> {
         #[derive(Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields)]
         struct InUrl {
@@ -107,7 +107,7 @@ impl SpaceQuery {
             partial: Option<bool>,
         }
 
-        let sent: InUrl = RawRequest::Query(uri).read_described()?;
+        let sent: InUrl = RawRequest::Query(uri).read_with_hints()?;
         let space = sent.space.xor(in_path.map(str::to_owned));
         let conditions = sent.conditions.map(RawValue::from_string).transpose();
         let advice =
@@ -154,15 +154,15 @@ impl SpaceQuery {
         let after = after
             .map(|cursor| cursor.strip_prefix(tag.as_str()).ok_or_else(invalid_cursor))
             .transpose()?;
-        let homes = match filter.route(&self.space) {
+        let home_keys = match filter.route(&self.space) {
             Some(home) => vec![home],
-            None => shared.units.homes.clone(),
+            None => shared.units.home_keys.clone(),
         };
         let search = Search {
             shared,
             access,
             coverage,
-            homes,
+            home_keys,
             filter,
             reverse,
         };
@@ -180,7 +180,7 @@ struct Search<'a> {
     access: &'a Access,
     coverage: Coverage,
     /// One routing key for each partition to query.
-    homes: Vec<Uuid>,
+    home_keys: Vec<Uuid>,
     filter: Filter,
     reverse: bool,
 }
@@ -190,7 +190,7 @@ impl Search<'_> {
     /// missing partitions.
     async fn fill(&self, after: Option<&str>, limit: u32) -> Result<(Page, usize), Failure> {
         let share = match self.coverage {
-            Coverage::Complete => share_of(limit as usize, self.homes.len()) as u32,
+            Coverage::Complete => share_of(limit as usize, self.home_keys.len()) as u32,
             // A second round would wait for the missing partitions again.
             Coverage::Partial { .. } => limit,
         };
@@ -216,7 +216,7 @@ impl Search<'_> {
         limit: u32,
     ) -> Result<(Page, usize), Failure> {
         let mut queries = Vec::new();
-        for home in &self.homes {
+        for home in &self.home_keys {
             let read = Read::Page {
                 home: *home,
                 filter: self.filter.clone(),

@@ -71,7 +71,7 @@ async fn openapi(shared: SharedState, name: SpacePath) -> HttpResult {
 
 async fn list(shared: SharedState, name: SpacePath, request: Request) -> HttpResult {
     let (name, (parts, body)) = (decoded(name)?, request.into_parts());
-    let (query, coverage) = SpaceQuery::in_url(&parts.uri, Some(&name))?;
+    let (query, coverage) = SpaceQuery::from_url(&parts.uri, Some(&name))?;
     let caller = caller_or_guest(&shared, &parts);
     let access = Access::of(&shared, &caller, &name, Permission::Read).await?;
     let Ok(body) = Body::from_request(Request::new(body), &shared.0).await;
@@ -81,7 +81,7 @@ async fn list(shared: SharedState, name: SpacePath, request: Request) -> HttpRes
 
 /// Ignoring a condition or a filter in the body would delete or return other entries than the caller has meant.
 async fn reject_body(body: Body) -> Result<(), Failure> {
-    match body.stray().await? {
+    match body.unread_fields().await? {
         Some(fields) if fields.trim() != "{}" => Err(Failure::bad_request(
             "this request takes no body: send options in the query string, and conditions in If-Match",
         )),
@@ -192,7 +192,7 @@ async fn read(shared: SharedState, request: Request) -> HttpResult {
         stale: Option<bool>,
     }
 
-    let ReadOptions { stale } = RawRequest::Query(request.uri()).read_described()?;
+    let ReadOptions { stale } = RawRequest::Query(request.uri()).read_with_hints()?;
     let (target, body) = Target::of(&shared, request, Permission::Read).await?;
     reject_body(body).await?;
     let entry = read_entry(&shared, &target.access, &target.key, stale).await?;
@@ -201,7 +201,7 @@ async fn read(shared: SharedState, request: Request) -> HttpResult {
     if versions_in(headers, &header::IF_MATCH)?.is_some_and(|wanted| !wanted.holds(version)) {
         let failure =
             Failure::refused(VERSION_CONFLICT, format!("the entry has version {version}"));
-        let failure = failure.with(Detail::OfDomain(json!({"version": version})));
+        let failure = failure.with(Detail::DomainFields(json!({"version": version})));
         return Ok(problem(StatusCode::PRECONDITION_FAILED, &failure));
     }
     let mut response = match versions_in(headers, &header::IF_NONE_MATCH)? {
@@ -229,7 +229,7 @@ async fn write(shared: SharedState, request: Request) -> HttpResult {
         ttl_ms: Option<u64>,
     }
 
-    let WriteOptions { ttl_ms } = RawRequest::Query(request.uri()).read_described()?;
+    let WriteOptions { ttl_ms } = RawRequest::Query(request.uri()).read_with_hints()?;
     let (target, body) = Target::of(&shared, request, Permission::Write).await?;
     let is_patch = target.parts.method == Method::PATCH;
     let kind = target.parts.headers.get(header::CONTENT_TYPE);

@@ -1,7 +1,7 @@
 //! The call `space_take`, which removes or leases the first matching entry of a space, like a consumer of a job queue.
 //!
 //! A take over all partitions first reads each one's next entry, and sends its command to the best. If there is none, it waits in a
-//! [queue](crate::topics::takers) of this gateway. All attempts share the idempotency key, and the end of the wait never cancels a
+//! [queue](crate::topics::take_queues) of this gateway. All attempts share the idempotency key, and the end of the wait never cancels a
 //! command.
 
 use std::sync::Arc;
@@ -34,7 +34,7 @@ use crate::protocol::request::CallMessage;
 use crate::shared::Shared;
 use crate::topics::rankings::{Offer, Ranking};
 use crate::topics::spaces::Listener;
-use crate::topics::takers::{Signals, TakerQueue, Turn};
+use crate::topics::take_queues::{TakerQueue, Turn, WakeSignals};
 
 const NAME: &str = "space_take";
 const REQUEST_BYTES_MAX: usize = 4 << 10;
@@ -210,7 +210,7 @@ impl<'a> Taker<'a> {
         let _permit = WaitPermit::new(self.shared)?;
         let deadline = Instant::now() + self.wait;
         let name = self.queue_name()?;
-        let existing_queue = self.shared.hub.takers.lock().find(&name);
+        let existing_queue = self.shared.hub.take_queues.lock().find(&name);
         // Only a command finds the reply to an earlier try of this request.
         let recorded_in = self.sole_partition.filter(|_| self.by.key.is_some());
         let is_idle =
@@ -268,9 +268,9 @@ impl<'a> Taker<'a> {
                 plan_of(&current, &self.filter)?
             }
         };
-        Ok(hub.takers.lock().find_or_add(name, || {
+        Ok(hub.take_queues.lock().find_or_add(name, || {
             let (feed, partitions) = (feed_key(space), self.partitions.iter().copied());
-            let signals = Arc::new(Signals::new(partitions.clone()));
+            let signals = Arc::new(WakeSignals::new(partitions.clone()));
             let listener: Arc<dyn Listener> = signals.clone();
             let leases =
                 partitions.map(|partition| (partition, hub.partition(partition).keys.lease(feed)));
@@ -423,7 +423,7 @@ impl<'a> Taker<'a> {
         }
         let route = self.filter.route(&self.access.space.name);
         Source::Filter {
-            home: route.unwrap_or(self.shared.units.homes[partition.0 as usize]),
+            home: route.unwrap_or(self.shared.units.home_keys[partition.0 as usize]),
             filter: self.filter.clone(),
         }
     }

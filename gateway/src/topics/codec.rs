@@ -85,8 +85,8 @@ impl dyn EventCodec {
         // A unit's event has no private version (`own`), is never merged (`update`), and is queued for slow clients.
         let json = event_message(event, context.topic, context.cursor, context.at_ms);
         Some(RingEvent {
-            shared: Delivery::new((context.topic, context.cursor), &json, IfSlow::Wait),
-            own: None,
+            public: Delivery::new((context.topic, context.cursor), &json, IfSlow::Wait),
+            private: None,
             update: None,
         })
     }

@@ -19,7 +19,7 @@ use super::registry::Registry;
 use super::source::TopicSource;
 use super::spaces::SpaceListeners;
 use super::subscribers::SubscriberKey;
-use super::takers::TakerQueues;
+use super::take_queues::TakerQueues;
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -38,12 +38,12 @@ pub struct Hub {
     pub edge: Arc<Edge>,
     pub metrics: Arc<Metrics>,
     pub tasks: Tasks,
-    /// The minimum interval between state updates.
+    /// The minimum interval between a topic's state updates, each of which merges the changes since the previous one.
     pub state_interval_ms: u64,
     pub(super) changes_received: metrics::Counter,
     pub(crate) spaces: Arc<SpaceListeners>,
     /// The queues of `space_take` requests that wait for an entry.
-    pub(crate) takers: Mutex<TakerQueues>,
+    pub(crate) take_queues: Mutex<TakerQueues>,
     /// Hints for those requests about which partition to try first.
     pub(crate) rankings: Rankings,
     pub(crate) waiting_takes: AtomicUsize,
@@ -91,7 +91,7 @@ impl Hub {
             state_interval_ms,
             changes_received: metrics::counter!("gateway_feed_changes_total"),
             spaces: Arc::default(),
-            takers: Mutex::default(),
+            take_queues: Mutex::default(),
             rankings: Rankings::default(),
             waiting_takes: AtomicUsize::new(0),
             stale_feeds: AtomicUsize::new(0),

@@ -33,10 +33,10 @@ mod stream;
 pub mod subscribe;
 pub mod subscribers;
 pub mod subscription;
-pub(crate) mod takers;
+pub(crate) mod take_queues;
 mod units;
 
 pub use hub::Hub;
 pub use outlet::{EndReason, Outlet};
 pub(crate) use resume::ResumeRequest;
-pub use subscribe::{Opening, Subscriber};
+pub use subscribe::{InitialMessages, Subscriber};

@@ -127,7 +127,7 @@ impl Outlet {
             DeliveryAction::Behind => {}
             DeliveryAction::Send => match &self.stream {
                 Some(stream) if is_free => {
-                    let wire = delivery.frame.wire();
+                    let wire = delivery.frame.wire_bytes();
                     match stream.try_write(wire) {
                         Ok(bytes) if bytes == wire.len() => return false,
                         Ok(bytes) => state.unwritten = wire.slice(bytes..),

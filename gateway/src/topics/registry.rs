@@ -429,7 +429,7 @@ impl Registry {
             return;
         }
         // The user's private version goes first. The public one has the same cursor, so that user's subscriptions then skip it.
-        if let Some((owner, Some(own))) = &event.own {
+        if let Some((owner, Some(own))) = &event.private {
             self.dispatches.push(Dispatch {
                 delivery: Arc::clone(own),
                 audience: stream.subscribers.of(*owner, Pace::all()),
@@ -444,8 +444,8 @@ impl Registry {
                 continue;
             }
             self.dispatches.push(Dispatch {
-                delivery: Arc::clone(&event.shared),
-                audience: match event.own {
+                delivery: Arc::clone(&event.public),
+                audience: match event.private {
                     Some((user, None)) => stream.subscribers.except(user, pace),
                     _ => stream.subscribers.at(pace),
                 },

@@ -92,7 +92,7 @@ pub enum ReplayError {
 }
 
 /// The messages that a client has missed, and the cursor after which live events follow.
-pub type Missed = (Vec<Bytes>, Cursor);
+pub type MissedMessages = (Vec<Bytes>, Cursor);
 
 impl Hub {
     /// Finds the events after a client's cursor: in the gateway's cache through `cached`, or else in the grid through `read`.
@@ -100,11 +100,11 @@ impl Hub {
         &self,
         (topic, address): (Topic, IpAddr),
         (last_seen, registered): (ClientCursor, Cursor),
-        cached: impl Fn() -> Option<Missed>,
+        cached: impl Fn() -> Option<MissedMessages>,
         read: impl Fn(Reach) -> F,
-    ) -> Result<Missed, ReplayError>
+    ) -> Result<MissedMessages, ReplayError>
     where
-        F: Future<Output = Result<Missed, ReplayError>>,
+        F: Future<Output = Result<MissedMessages, ReplayError>>,
     {
         if let Some(cached) = cached() {
             return Ok(cached);

@@ -33,36 +33,42 @@ pub trait Mergeable: Any + Debug + Send + Sync {
 /// One serialised event, in each version that a subscriber may get.
 #[derive(Clone, Debug)]
 pub struct RingEvent {
-    /// The public version, for all subscribers except the user in `own`.
-    pub shared: Arc<Delivery>,
+    /// The public version, for all subscribers except the user in `private`.
+    pub public: Arc<Delivery>,
     /// The user whom the event is about, such as the bidder, and their private version. `Some((user, None))` hides it from them.
-    pub own: Option<(UserId, Option<Arc<Delivery>>)>,
+    pub private: Option<(UserId, Option<Arc<Delivery>>)>,
     /// The event's merged update; `None` if the event is never merged.
     pub update: Option<Arc<dyn Mergeable>>,
 }
 
 impl RingEvent {
     pub fn cursor(&self) -> Cursor {
-        self.shared.cursor
+        self.public.cursor
     }
 
     fn bytes(&self) -> usize {
-        let own = self.own.iter().filter_map(|(_, own)| own.as_ref());
-        own.chain([&self.shared])
+        let private = self
+            .private
+            .iter()
+            .filter_map(|(_, private)| private.as_ref());
+        private
+            .chain([&self.public])
             .map(|delivery| delivery.frame.payload().len())
             .sum()
     }
 
     /// Whether this user gets a private version, or nothing, in place of the public one.
     pub(super) fn concerns(&self, user: UserId) -> bool {
-        self.own.as_ref().is_some_and(|(owner, _)| *owner == user)
+        self.private
+            .as_ref()
+            .is_some_and(|(owner, _)| *owner == user)
     }
 
     /// The version for this user; `None` if the event is hidden from them.
     pub(super) fn payload_for(&self, user: UserId) -> Option<Bytes> {
-        let delivery = match &self.own {
-            Some((owner, own)) if *owner == user => own.as_ref()?,
-            _ => &self.shared,
+        let delivery = match &self.private {
+            Some((owner, private)) if *owner == user => private.as_ref()?,
+            _ => &self.public,
         };
         Some(delivery.frame.payload())
     }
@@ -145,7 +151,7 @@ fn merged_messages<'a>(past: impl Iterator<Item = &'a RingEvent>, user: UserId) 
     let mut messages = Vec::new();
     let mut latest: Option<(Box<dyn Mergeable>, &RingEvent)> = None;
     let message = |(update, last): (Box<dyn Mergeable>, &RingEvent)| {
-        let delivery = &last.shared;
+        let delivery = &last.public;
         update.message(delivery.topic, delivery.cursor)
     };
     for event in past {
@@ -177,12 +183,12 @@ mod tests {
 
     fn ring_event(index: u64) -> RingEvent {
         RingEvent {
-            shared: Delivery::new(
+            public: Delivery::new(
                 (Topic::Declared("chat", Uuid::nil()), at(index)),
                 b"",
                 IfSlow::Wait,
             ),
-            own: None,
+            private: None,
             update: None,
         }
     }

@@ -12,7 +12,7 @@ use processing_unit::NoApps;
 use super::codec::EventCodec;
 use super::hub::Hub;
 use super::resume::SubscriptionStart;
-use super::subscribe::{Opening, Subscriber};
+use super::subscribe::{InitialMessages, Subscriber};
 use crate::failure::{Failure, Pending};
 use crate::protocol::topic::Topic;
 
@@ -26,7 +26,7 @@ pub trait TopicSource: Debug + Send + Sync {
         subscriber: &'a Subscriber,
         topic: Topic,
         start: SubscriptionStart,
-    ) -> Pending<'a, Opening>;
+    ) -> Pending<'a, InitialMessages>;
 
     /// The log position that a read reflects. During a rolling upgrade, nodes of older releases must be able to answer the query.
     fn position<'a>(
@@ -61,7 +61,7 @@ impl TopicSource for NoApps {
         _: &Subscriber,
         _: Topic,
         _: SubscriptionStart,
-    ) -> Pending<'_, Opening> {
+    ) -> Pending<'_, InitialMessages> {
         Box::pin(async { Err(Failure::not_found("no such topic")) })
     }
 }

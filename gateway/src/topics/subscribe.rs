@@ -16,7 +16,9 @@ use processing_unit::{Currency, UserId, units};
 use super::codec::EventContext;
 use super::hub::Hub;
 use super::outlet::Outlet;
-use super::resume::{ClientCursor, Missed, ReplayError, ResumeRequest, SubscriptionStart, replay};
+use super::resume::{
+    ClientCursor, MissedMessages, ReplayError, ResumeRequest, SubscriptionStart, replay,
+};
 use super::ring::replay_messages;
 use super::subscribers::SubscriberKey;
 use super::units::run_watch;
@@ -33,7 +35,7 @@ pub const REPLAY_EVENTS_MAX: usize = 4_096;
 
 /// The initial messages of a subscription.
 #[derive(Debug)]
-pub struct Opening {
+pub struct InitialMessages {
     /// To be sent first, in this order.
     pub messages: Vec<Bytes>,
     /// Events after this cursor follow.
@@ -61,7 +63,7 @@ impl Subscriber {
 /// The outcome of an attempt to resume.
 pub enum Resumed {
     /// The missed events were replayed.
-    Replayed(Opening),
+    Replayed(InitialMessages),
     /// A snapshot must follow these messages.
     NeedsSnapshot(Vec<Bytes>),
 }
@@ -73,7 +75,7 @@ impl Hub {
         subscriber: &Subscriber,
         topic: Topic,
         start: &ResumeRequest,
-    ) -> Result<Opening, Failure> {
+    ) -> Result<InitialMessages, Failure> {
         let start = start.read(&self.grid, topic)?;
         let opening = pin!(async {
             let _lease = self.follow_topic(topic).await?;
@@ -108,7 +110,7 @@ impl Hub {
         subscriber: &Subscriber,
         topic: Topic,
         start: SubscriptionStart,
-    ) -> Result<Opening, Failure> {
+    ) -> Result<InitialMessages, Failure> {
         let missing = || Failure::bad_request("`entity` is missing: write it as unit/type/id");
         let watch_call = subscriber.watch_call.as_deref().ok_or_else(missing)?;
         let registered = self.registry_of(topic.id()).register(
@@ -129,7 +131,7 @@ impl Hub {
             Resumed::NeedsSnapshot(messages) => messages,
         };
         messages.push(message::snapshot(head, &data, position, now().as_millis()));
-        Ok(Opening {
+        Ok(InitialMessages {
             messages,
             live_after: position,
         })
@@ -143,7 +145,7 @@ impl Hub {
         missed: impl FnOnce(ClientCursor) -> F,
     ) -> Result<Resumed, Failure>
     where
-        F: Future<Output = Result<Missed, ReplayError>>,
+        F: Future<Output = Result<MissedMessages, ReplayError>>,
     {
         match start {
             SubscriptionStart::NoCursor => return Ok(Resumed::NeedsSnapshot(Vec::new())),
@@ -151,7 +153,7 @@ impl Hub {
                 Ok((mut events, live_after)) => {
                     let mut messages = vec![message::resumed(head, "replayed")];
                     messages.append(&mut events);
-                    return Ok(Resumed::Replayed(Opening {
+                    return Ok(Resumed::Replayed(InitialMessages {
                         messages,
                         live_after,
                     }));
@@ -175,7 +177,7 @@ impl Hub {
         last_seen: ClientCursor,
         registered: Cursor,
         subscriber: &Subscriber,
-    ) -> Result<Missed, ReplayError> {
+    ) -> Result<MissedMessages, ReplayError> {
         let from = last_seen.upto;
         let reader = (subscriber.user(), subscriber.pace);
         let cached = || {

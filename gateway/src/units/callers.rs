@@ -43,7 +43,7 @@ pub(crate) fn identity(
     let mut own_roles = shared
         .identity
         .unit_roles
-        .in_unit(caller.unit_roles, unit)?;
+        .names_in_unit(caller.unit_roles, unit)?;
     if !own_roles.is_empty() && shared.grid.client.feature_level() < LEVEL_LARGE_UNITS {
         own_roles.clear();
     }

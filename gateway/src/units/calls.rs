@@ -26,7 +26,7 @@ use crate::auth::Caller;
 use crate::calls::{Call, CallContext, CallResponse, Operation, Permission, RawRequest, Requester};
 use crate::convert::now;
 use crate::failure::Failure;
-use crate::protocol::misplaced::{EffectiveRequest, KnownFields, Place};
+use crate::protocol::misplaced::{EffectiveRequest, KnownFields, RequestPart};
 use crate::protocol::{shape, type_errors};
 use crate::quotas::{self, Quota};
 use crate::shared::Shared;
@@ -74,7 +74,7 @@ fn read(_: &Call, sent: RawRequest<'_>) -> Result<(UnitCall, Vec<String>), Failu
     }
 
     if !matches!(sent, RawRequest::Query(_)) {
-        return Ok((sent.read_described()?, Vec::new()));
+        return Ok((sent.read_with_hints()?, Vec::new()));
     }
     let in_url: InUrl = sent.read()?;
     let input = in_url.input.map(RawValue::from_string).transpose();
@@ -119,7 +119,7 @@ pub(crate) fn subscription(
 ) -> Result<Box<units::Call>, Failure> {
     let (caller, roles, own_roles) = identity(shared, caller, &to.unit)?;
     Ok(Box::new(units::Call {
-        to: shared.units.place(to),
+        to: shared.units.with_group_key(to),
         name: String::new(),
         input: "{}".to_owned(),
         caller,
@@ -170,7 +170,7 @@ impl AdmittedCall {
 
 /// Rejects a field of the handler's input that was sent outside the input. Accepts all calls that are not a unit's.
 /// `outer_fields` is a JSON object of the fields that were sent elsewhere in the request.
-pub(crate) async fn check_stray(
+pub(crate) async fn reject_misplaced_input(
     (shared, by): (&Shared, Requester<'_>),
     (call, sent): (&Call, RawRequest<'_>),
     outer_fields: &str,
@@ -183,7 +183,7 @@ pub(crate) async fn check_stray(
     let (sent, _) = read(call, sent)?;
     let (admitted, _) = admit(shared, &by.caller, kind, &sent).await?;
     let known = KnownFields::of(admitted.input_schema());
-    let input = EffectiveRequest::new(&known, Place::Input, admitted.input.as_str());
+    let input = EffectiveRequest::new(&known, RequestPart::Input, admitted.input.as_str());
     input.check(outer_fields).map_err(Failure::bad_request)
 }
 
@@ -217,7 +217,7 @@ async fn admit(
         let unit = shared.units.fetch_for(&shared.grid, &call.to).await?;
         AdmittedCall::new(unit, kind, &call, &input)?
     };
-    call.to = admitted.unit.place(call.to);
+    call.to = admitted.unit.with_group_key(call.to);
     Ok((admitted, call))
 }
 
@@ -266,7 +266,7 @@ fn finish(admitted: AdmittedCall, kind: Kind, mut called: Called) -> Result<Outp
         && type_errors::is_serde_message(message)
     {
         let input = (admitted.input.as_str(), admitted.input_schema());
-        *message = type_errors::in_json(message, input, &|_| false);
+        *message = type_errors::explain_json(message, input, &|_| false);
     }
     admitted.unit.count(kind, &called.outcome, called.fuel);
     Ok(Output {
@@ -288,7 +288,7 @@ fn prepare(
         let effective = EffectiveRequest {
             is_command: true,
             key: context.by.key,
-            ..EffectiveRequest::new(&known, Place::Input, &call.input)
+            ..EffectiveRequest::new(&known, RequestPart::Input, &call.input)
         };
         effective.check(&call.input).map_err(Failure::bad_request)?;
     }

@@ -135,7 +135,7 @@ impl CachedUnit {
     }
 
     /// Switches an address to its grouped key if its entity type is grouped.
-    pub(super) fn place(&self, address: Address) -> Address {
+    pub(super) fn with_group_key(&self, address: Address) -> Address {
         match self.manifest.entity(&address.entity) {
             Some(entity) if entity.grouped => address.into_grouped(),
             _ => address,
@@ -192,7 +192,7 @@ impl CachedUnit {
 #[derive(Debug)]
 pub(crate) struct Catalog {
     /// One routing key per partition, indexed by partition: see [`units::home_keys`].
-    pub(crate) homes: Vec<Uuid>,
+    pub(crate) home_keys: Vec<Uuid>,
     known: RwLock<BTreeMap<String, Arc<CachedUnit>>>,
     /// One lookup at a time in each partition, so that concurrent cache misses share a query.
     lookup_locks: Vec<tokio::sync::Mutex<()>>,
@@ -203,7 +203,7 @@ pub(crate) struct Catalog {
 impl Catalog {
     pub(crate) fn new(layout: SlotLayout) -> Self {
         Self {
-            homes: units::home_keys(layout),
+            home_keys: units::home_keys(layout),
             known: RwLock::default(),
             lookup_locks: layout.iter().map(|_| Default::default()).collect(),
             uploads: Arc::default(),
@@ -219,9 +219,9 @@ impl Catalog {
     }
 
     /// Switches an address to its grouped key if the cached manifest says that its type is grouped.
-    pub(crate) fn place(&self, address: Address) -> Address {
+    pub(crate) fn with_group_key(&self, address: Address) -> Address {
         match self.cached(&address.unit) {
-            Some(unit) => unit.place(address),
+            Some(unit) => unit.with_group_key(address),
             None => address,
         }
     }
@@ -257,7 +257,9 @@ impl Catalog {
         grid: &Grid,
         address: &Address,
     ) -> Result<Arc<CachedUnit>, Failure> {
-        let partition = grid.layout.partition_of(self.place(address.clone()).key);
+        let partition = grid
+            .layout
+            .partition_of(self.with_group_key(address.clone()).key);
         self.fetch_any(grid, &address.unit, partition).await
     }
 
@@ -268,7 +270,7 @@ impl Catalog {
         unit: &str,
         first: PartitionId,
     ) -> Result<Arc<CachedUnit>, Failure> {
-        let (partitions, mut lookups) = (self.homes.len() as u32, Vec::new());
+        let (partitions, mut lookups) = (self.home_keys.len() as u32, Vec::new());
         for step in 0..partitions.min(LOOKUP_PARTITIONS_MAX) {
             lookups.push(Box::pin(async move {
                 if step > 0 {
@@ -302,7 +304,7 @@ impl Catalog {
         {
             return Ok(Arc::clone(known));
         }
-        let (home, began) = (self.homes[partition.0 as usize], Instant::now());
+        let (home, began) = (self.home_keys[partition.0 as usize], Instant::now());
         let describe = Query::Describe {
             home,
             unit: unit.to_owned(),

@@ -11,7 +11,7 @@ pub(crate) mod routes;
 
 pub(crate) use callers::{charge, identity, refresh_quotas, with_space_quotas};
 pub use calls::calls;
-pub(crate) use calls::{check_stray, subscription};
+pub(crate) use calls::{reject_misplaced_input, subscription};
 pub(crate) use catalog::{CachedUnit, Catalog, manifest_of, query, query_latest};
 pub(crate) use documents::space_openapi;
 pub(crate) use find::{ITEMS_BYTES_MAX, PARTITIONS_AT_A_TIME};

@@ -36,7 +36,7 @@ pub(crate) fn output_of(called: Called, unit: &str, roles: Roles) -> Result<Json
 
 pub(super) fn failure_of(outcome: Outcome, wait_ms: u64, unit: &str, roles: Roles) -> Failure {
     let with_reason = |code, message, reason| {
-        Failure::refused(code, message).with(Detail::OfDomain(json!({"reason": reason})))
+        Failure::refused(code, message).with(Detail::DomainFields(json!({"reason": reason})))
     };
     match outcome {
         Outcome::Done(_) => Failure::unexpected("a unit's error was expected"),

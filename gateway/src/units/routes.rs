@@ -135,7 +135,7 @@ async fn list(shared: SharedState) -> HttpResult {
     let mut found = Vec::new();
     if shared.grid.client.feature_level() >= LEVEL_UNITS {
         let status = Query::Status {
-            home: shared.units.homes[0],
+            home: shared.units.home_keys[0],
         };
         if let units::Answer::Status(all) = query_latest(&shared.grid, status).await? {
             found = all;

@@ -17,7 +17,7 @@ use crate::limits::Limits;
 use crate::names::Address;
 pub use crate::outcome::{Cause, Failure, Outcome};
 pub use crate::release::Release;
-use crate::requests::{Response, Terms};
+use crate::requests::{RequestHeader, Response};
 use crate::spaces::{self, Code, Done, EntryChange};
 use crate::status::{
     Description, EntityDetails, EntitySummary, FailedTask, LogLine, TaskId, UnitStatus,
@@ -119,7 +119,7 @@ impl Command {
     pub fn key(&self) -> Uuid {
         match self {
             Self::Call(call) => call.to.key,
-            Self::Change(request) => request.homes.first().copied().unwrap_or_default(),
+            Self::Change(request) => request.home_keys.first().copied().unwrap_or_default(),
             Self::Failed { home, .. } | Self::Resolve { home, .. } => *home,
             Self::Edit { to, .. } => to.key,
             Self::Space(command) => command.key(),
@@ -151,7 +151,8 @@ pub struct ChangeRequest {
     /// The unit's name.
     pub unit: String,
     /// See [`home_keys`](crate::home_keys).
-    pub homes: Vec<Uuid>,
+    #[serde(rename = "homes")]
+    pub home_keys: Vec<Uuid>,
     /// The epoch against which the gateway has checked compatibility; 0 for a new unit.
     pub expected_epoch: u64,
     /// The change.
@@ -393,7 +394,7 @@ pub enum NoticeBody {
     /// Such a message has left the backlog.
     Unblocked(String),
     /// A message whose sender waits for an answer.
-    Request(Arc<UnitMessage>, Terms),
+    Request(Arc<UnitMessage>, RequestHeader),
     /// The answer to the request with this ID.
     Answer(Uuid, Response),
 }

@@ -190,20 +190,20 @@ pub fn webhook_receiver(unit: &str, webhook: &str) -> Uuid {
 /// first partition coordinates deployments.
 #[must_use]
 pub fn home_keys(layout: SlotLayout) -> Vec<Uuid> {
-    let mut homes = vec![Uuid::nil(); layout.partitions() as usize];
-    let mut missing = homes.len();
+    let mut home_keys = vec![Uuid::nil(); layout.partitions() as usize];
+    let mut missing = home_keys.len();
     let mut candidates = (0_u128..).map(|n| uuid::Builder::from_custom_bytes(n.to_be_bytes()));
     while missing > 0
         && let Some(candidate) = candidates.next()
     {
         let key = candidate.into_uuid();
-        let home = &mut homes[layout.partition_of(key).0 as usize];
+        let home = &mut home_keys[layout.partition_of(key).0 as usize];
         if home.is_nil() {
             *home = key;
             missing -= 1;
         }
     }
-    homes
+    home_keys
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ impl Response {
 
 /// The correlation ID and the deadline of a request to an entity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Terms {
+pub struct RequestHeader {
     /// The correlation ID, which the response repeats.
     pub id: Uuid,
     /// The receiver does not run the handler after this time.

@@ -59,14 +59,14 @@ rejections! {
         "the grid's memory is full, so nothing was added; paying, cancelling, deleting and reading still work. Try again \
          later, or ask the operator to archive or delete data, or to add memory"
     )]
-    MemoryFull {} => shared "memory_full",
+    MemoryFull {} => shared_code "memory_full",
     /// The budget is out of range.
     #[error("bytes: from 1 to {BUDGET_BYTES_MAX}")]
-    OutOfRange {} => shared "bad_request",
+    OutOfRange {} => shared_code "bad_request",
     /// The caller is not a manager.
     #[error("only managers may set budgets")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
     /// The caller is a manager who bids in the sale.
     #[error("you have a paddle in this sale: ask another manager")]
-    CallerBids {} => shared "forbidden",
+    CallerBids {} => shared_code "forbidden",
 }

@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use crate::common::named::Named;
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 
 /// A domain's state in one slot. Its entities are shared with views until they are written.
 pub trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
@@ -107,7 +107,7 @@ pub fn restore_slot<'a, T: SlotState>(
 /// An entity's logical size, or 0 if it does not exist. Traverses the entity, so use it only for small ones.
 pub fn bytes_in<K: Ord, V: Serialize>(entities: Option<&Entities<K, Named<V>>>, id: &K) -> u64 {
     let entity = entities.and_then(|entities| entities.get(id));
-    entity.map_or(0, |entity| weigh(&entity.0))
+    entity.map_or(0, |entity| logical_size(&entity.0))
 }
 
 pub fn ids_in<K, V>(entities: Option<&Entities<K, V>>, id_of: fn(&K) -> Uuid) -> Vec<Uuid> {

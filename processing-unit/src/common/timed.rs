@@ -12,14 +12,16 @@ use uuid::Uuid;
 use crate::common::deadlines::Deadlines;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, remove_and_free, restore_slot};
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::domain::Domain;
 
 /// The owning entity, which determines the slot, and the value's ID within that entity.
 pub type Key = (Uuid, Uuid);
 
 /// A value of [`DeadlineMap`], which may have a deadline.
-pub trait Due: Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static {
+pub trait HasDeadline:
+    Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static
+{
     /// The next deadline.
     fn due(&self) -> Option<Timestamp>;
 }
@@ -32,7 +34,7 @@ pub struct DeadlineMap<T> {
     bytes: ShardedMap<Uuid, u64>,
 }
 
-impl<T: Due> Default for DeadlineMap<T> {
+impl<T: HasDeadline> Default for DeadlineMap<T> {
     fn default() -> Self {
         Self {
             slots: SlotMap::default(),
@@ -46,7 +48,7 @@ fn key_range(entity: Uuid) -> RangeInclusive<Key> {
     (entity, Uuid::nil())..=(entity, Uuid::max())
 }
 
-impl<T: Due> DeadlineMap<T> {
+impl<T: HasDeadline> DeadlineMap<T> {
     pub fn get(&self, key: Key) -> Option<&T> {
         let slot = self.slots.get(Slot::of(key.0))?;
         slot.get(&key).map(|stored| &stored.0)
@@ -82,7 +84,7 @@ impl<T: Due> DeadlineMap<T> {
     pub fn put(&mut self, key: Key, value: T) {
         self.unindex(key);
         self.due.extend(value.due().map(|at| (at, key)));
-        *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &value));
+        *self.bytes.get_or_insert_with(key.0, || 0) += logical_size(&(key, &value));
         let slot = self.slots.get_mut(Slot::of(key.0));
         slot.insert(key, Arc::new(Named(value)));
     }
@@ -97,7 +99,7 @@ impl<T: Due> DeadlineMap<T> {
     fn unindex(&mut self, key: Key) -> bool {
         let Some((due, bytes)) = self
             .get(key)
-            .map(|value| (value.due(), weigh(&(key, value))))
+            .map(|value| (value.due(), logical_size(&(key, value))))
         else {
             return false;
         };
@@ -118,7 +120,7 @@ impl<T: Due> DeadlineMap<T> {
     }
 }
 
-impl<T: Due> Domain for DeadlineMap<T> {
+impl<T: HasDeadline> Domain for DeadlineMap<T> {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }
@@ -129,7 +131,7 @@ impl<T: Due> Domain for DeadlineMap<T> {
         let due = all.filter_map(|(key, stored)| Some((stored.0.due()?, *key)));
         self.due.extend(due);
         for (key, stored) in self.slots.get(slot).into_iter().flatten() {
-            *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &stored.0));
+            *self.bytes.get_or_insert_with(key.0, || 0) += logical_size(&(key, &stored.0));
         }
         Ok(rest)
     }

@@ -13,7 +13,7 @@ use serde::ser::{self, Serializer};
 
 const WORD_BYTES: u64 = 4;
 
-pub fn weigh<T: Serialize + ?Sized>(value: &T) -> u64 {
+pub fn logical_size<T: Serialize + ?Sized>(value: &T) -> u64 {
     let mut counter = SizeCounter(0);
     // The counter never fails. A value that fails by itself cannot be stored either, and keeps its weight so far.
     let _ = value.serialize(&mut counter);
@@ -161,7 +161,7 @@ mod tests {
             a_field_with_a_long_name: number,
             words: vec!["ten bytes.", ""],
         };
-        assert_eq!(weigh(&sample(0)), 5 * WORD_BYTES + 10);
-        assert_eq!(weigh(&sample(u64::MAX)), weigh(&sample(0)));
+        assert_eq!(logical_size(&sample(0)), 5 * WORD_BYTES + 10);
+        assert_eq!(logical_size(&sample(u64::MAX)), logical_size(&sample(0)));
     }
 }

@@ -27,12 +27,12 @@ pub trait Rejection {
     fn code(&self) -> &'static str;
 }
 
-/// Declares a domain's `Rejection`. Each variant has an error code, either the domain's own or, if marked `shared`, one that
+/// Declares a domain's `Rejection`. Each variant has an error code, either the domain's own or, if marked `shared_code`, one that
 /// several domains use.
 #[macro_export]
 macro_rules! rejections {
     ($($(#[$attribute:meta])* $Name:ident $(($Payload:ty))? $({$($field:tt)*})?
-        => $(shared $shared:literal)? $($own:literal)?,)*) => {
+        => $(shared_code $shared:literal)? $($own:literal)?,)*) => {
         /// The reason why a request was rejected.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
         pub enum Rejection {
@@ -301,7 +301,8 @@ job_kinds! {
     /// An update of an event's wallet passes, or a push notification to a browser.
     Phone "phone",
     /// An outgoing webhook.
-    Signal "signal",
+    #[serde(rename = "signal")]
+    Webhook "signal",
     /// A job that this build cannot decode.
     Unknown "unknown",
     /// A deployed unit's request to an outside service.

@@ -6,7 +6,7 @@ use grid_core::Slot;
 use grid_core::key::SLOT_COUNT;
 use serde::Serialize;
 
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 
 /// A page ends with the slot that brings it to this many records.
 const PAGE_RECORDS_TARGET: usize = 1_000;
@@ -81,7 +81,7 @@ impl<Record: Serialize> RecordPage<Record> {
     }
 
     fn push(&mut self, record: Record) {
-        self.bytes_left = self.bytes_left.saturating_sub(weigh(&record));
+        self.bytes_left = self.bytes_left.saturating_sub(logical_size(&record));
         self.records.push(record);
     }
 }

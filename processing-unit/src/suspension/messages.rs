@@ -67,10 +67,10 @@ rejections! {
     EntitySuspended {} => "entity_suspended",
     /// Deadlines are part of their entity's state.
     #[error("deadlines cannot be discarded: resume their entity")]
-    NotDiscardable {} => shared "bad_request",
+    NotDiscardable {} => shared_code "bad_request",
     /// The caller is not a manager.
     #[error("only managers may resume or discard suspended work")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
 }
 
 /// Lists the suspended work of a whole partition.

@@ -17,7 +17,7 @@ use super::messages::{
 use crate::common::deadlines::scheduled_by;
 use crate::common::named::variant_path;
 use crate::common::slots::SlotsView;
-use crate::common::timed::{DeadlineMap, Due};
+use crate::common::timed::{DeadlineMap, HasDeadline};
 use crate::domain::Domain;
 use crate::ids::{Actor, UserId};
 use crate::moment::Moment;
@@ -59,7 +59,7 @@ struct StoredItem {
     is_released: bool,
 }
 
-impl Due for StoredItem {
+impl HasDeadline for StoredItem {
     /// Before all other deadlines, so that a payment's result arrives before its overdue hold expires.
     fn due(&self) -> Option<Timestamp> {
         self.is_released.then_some(Timestamp::ZERO)

@@ -38,7 +38,7 @@ pub struct UnitWebhook {
 
 impl message::Task for UnitWebhook {
     fn kind(&self) -> JobKind {
-        JobKind::Signal
+        JobKind::Webhook
     }
 }
 

@@ -51,7 +51,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
         self.has_fault_isolation() && self.0.is_memory_full()
     }
 
-    fn draw(&mut self) -> u128 {
+    fn next_random(&mut self) -> u128 {
         self.0.draw()
     }
 
@@ -142,8 +142,8 @@ impl UnitsSpace {
         outcome: Option<&WebhookOutcome>,
     ) {
         let result = match outcome {
-            Some(WebhookOutcome::Taken { .. }) => WebhookResult::Delivered,
-            Some(WebhookOutcome::Refused { reason, .. }) => WebhookResult::Failed(reason),
+            Some(WebhookOutcome::Delivered { .. }) => WebhookResult::Delivered,
+            Some(WebhookOutcome::Failed { reason, .. }) => WebhookResult::Failed(reason),
             None => WebhookResult::Dropped,
         };
         let sent = deployed::Webhook {

@@ -250,7 +250,7 @@ async fn run_outbox_jobs(client: GridClient<Unit>, provider: Rc<RefCell<Provider
                     Some(Task::Mail(_) | Task::Push(_)) => encode_result(&MailOutcome::Sent),
                     Some(Task::Passes(_)) => Vec::new(),
                     Some(Task::Signal(_) | Task::UnitWebhook(_)) => {
-                        encode_result(&WebhookOutcome::Taken { status: 200 })
+                        encode_result(&WebhookOutcome::Delivered { status: 200 })
                     }
                     Some(Task::UnitRequest(request)) => {
                         let Some(result) = provider.borrow_mut().service.answer(&request) else {

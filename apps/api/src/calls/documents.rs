@@ -60,7 +60,7 @@ fn every_call_has_a_summary_and_unique_names() {
     for call in CALLS.iter() {
         assert!(call.summary().len() > 10, "{}", call.name);
         assert!(
-            call.address.len() <= PathValues::default().len(),
+            call.path_params.len() <= PathValues::default().len(),
             "{}",
             call.name
         );

@@ -22,7 +22,7 @@ use gateway::admin::operators::NewOperator;
 use gateway::admin::units::{changes, limits, repairs, spaces};
 use gateway::auth::Grant;
 use gateway::protocol::shape::checked_text;
-use gateway::protocol::unknown_fields::{self, Purpose};
+use gateway::protocol::unknown_fields::{self, Strictness};
 use gateway::spaces::batch::Bulk;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -37,14 +37,17 @@ use crate::ticketing::plans;
 use crate::ticketing::shows::{ChangeHall, SetArtist};
 use crate::ticketing::terms::new_event;
 
-fn read<T: DeserializeOwned + JsonSchema>(bytes: &[u8], purpose: Purpose) -> Result<T, Failure> {
-    let read = unknown_fields::read(&checked_text(bytes.to_vec())?, purpose, &|_| false);
+fn read<T: DeserializeOwned + JsonSchema>(
+    bytes: &[u8],
+    strictness: Strictness,
+) -> Result<T, Failure> {
+    let read = unknown_fields::read(&checked_text(bytes.to_vec())?, strictness, &|_| false);
     read.map(|(value, _)| value).map_err(Failure::bad_request)
 }
 
 /// Parses the body of a request that acts on an existing entity.
 fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
-    read(bytes, Purpose::Act)
+    read(bytes, Strictness::Typos)
 }
 
 fn parse<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<(), Failure> {
@@ -56,19 +59,19 @@ type Decoder = fn(&[u8]) -> Result<(), Failure>;
 /// The decoders, each with the name of its corpus folder.
 pub(crate) const BODIES: [(&str, Decoder); 39] = [
     ("item", |bytes| {
-        let body = read::<ItemBody>(bytes, Purpose::Create(misplaced_term))?;
+        let body = read::<ItemBody>(bytes, Strictness::TyposAnd(misplaced_term))?;
         drop(new_item(Uuid::nil(), body));
         Ok(())
     }),
     ("auction", |bytes| {
-        let mut body = read::<AuctionBody>(bytes, Purpose::Create(misplaced_term))?;
+        let mut body = read::<AuctionBody>(bytes, Strictness::TyposAnd(misplaced_term))?;
         let item = body.item.take();
         let item = item.ok_or_else(|| Failure::bad_request("`item` is missing"))?;
         let item = ItemChoice::New(new_item(Uuid::nil(), item));
         new_auction(Uuid::nil(), item, body).map(drop)
     }),
     ("event", |bytes| {
-        let body = read::<EventBody>(bytes, Purpose::Create(misplaced_term))?;
+        let body = read::<EventBody>(bytes, Strictness::TyposAnd(misplaced_term))?;
         new_event(Uuid::nil(), body).map(drop)
     }),
     ("bid", |bytes| {
@@ -84,7 +87,7 @@ pub(crate) const BODIES: [(&str, Decoder); 39] = [
     ("plan", parse::<plans::ReadPlan>),
     ("confirm", parse::<ConfirmBody>),
     ("waiting_room", |bytes| {
-        read::<RoomBody>(bytes, Purpose::Create(misplaced_term)).map(drop)
+        read::<RoomBody>(bytes, Strictness::TyposAnd(misplaced_term)).map(drop)
     }),
     ("open", parse::<OpenBody>),
     ("rate", parse::<RateBody>),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use app_rules::archive::pump_api::PictureId;
 use axum::body::{Body, HttpBody};
-use gateway::body_budget::{BodyBudget, Lane};
+use gateway::body_budget::{BodyBudget, Tier};
 use gateway::{ErrorCode, Failure};
 use http_body_util::BodyExt;
 use pictures::{FILE_BYTES_MAX, PictureError, Prepared};
@@ -77,7 +77,7 @@ impl PictureUploads {
             return Err(to_failure(&PictureError::TooLong));
         }
         let _place = self.files.try_acquire().map_err(|_| busy())?;
-        let received = budget.reserve_receive(Lane::Staff, length as usize).await?;
+        let received = budget.reserve_receive(Tier::Staff, length as usize).await?;
         let file = timeout(ARRIVAL_WAIT, read(body, length as usize)).await;
         let file = file.map_err(|_| Failure::bad_request("the file did not arrive in time"))??;
         let permit = Arc::clone(&self.decoders).acquire_owned().await;

@@ -358,22 +358,22 @@ pub struct DeskReceivers {
 rejections! {
     /// A field is invalid; the text names it.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// Only the desk's staff may do this.
     #[error("only the desk's staff may do this")]
-    NotStaff {} => shared "forbidden",
+    NotStaff {} => shared_code "forbidden",
     /// Only the desk's leads may do this.
     #[error("only the desk's leads and managers may do this")]
-    NotLead {} => shared "forbidden",
+    NotLead {} => shared_code "forbidden",
     /// Only managers may do this.
     #[error("only managers may do this")]
-    NotManager {} => shared "forbidden",
+    NotManager {} => shared_code "forbidden",
     /// The desk does not exist.
     #[error("there is no such desk")]
-    NoDesk {} => shared "not_found",
+    NoDesk {} => shared_code "not_found",
     /// The request does not exist, or belongs to another client.
     #[error("there is no such request")]
-    NotFound {} => shared "not_found",
+    NotFound {} => shared_code "not_found",
     /// The request is closed or cancelled.
     #[error("this request is over: file a new one")]
     RequestEnded {} => "request_ended",
@@ -386,7 +386,7 @@ rejections! {
     #[error(
         "your requests have as much text as a desk keeps of one person: cancel one, or wait until one is closed"
     )]
-    TooMuchText {} => shared "too_many_open",
+    TooMuchText {} => shared_code "too_many_open",
     /// The request has reached its message limit.
     #[error(
         "this request has as many messages as it can have: file a new one, and name this one there"
@@ -403,13 +403,13 @@ rejections! {
     NotPresent {} => "not_present",
     /// The desk has reached its limit of requests or text.
     #[error("the desk has more to read than it can keep: try again later")]
-    DeskFull {} => shared "overloaded",
+    DeskFull {} => shared_code "overloaded",
     /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
     /// The webhook was delivered, is still being retried, or is too old to be stored.
     #[error("there is no such signal that was given up")]
-    NotGivenUp {} => shared "not_found",
+    NotGivenUp {} => shared_code "not_found",
 }
 
 /// A change event, for SQL and subscribers. It contains no message texts.

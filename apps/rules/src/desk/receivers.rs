@@ -197,7 +197,7 @@ impl ReceiverState {
         }
         self.under_way = None;
         if feature_level >= LEVEL_ACCESS_CONTROL
-            && let Some(WebhookOutcome::Refused {
+            && let Some(WebhookOutcome::Failed {
                 status: Some(GONE),
                 reason,
             }) = &mut outcome
@@ -207,8 +207,10 @@ impl ReceiverState {
         }
         if let Some(QueuedWebhook { now, .. }) = self.webhook_mut(number) {
             (now.stage, now.status, now.reason) = match outcome {
-                Some(WebhookOutcome::Taken { status }) => (WebhookStage::Taken, Some(status), None),
-                Some(WebhookOutcome::Refused { status, mut reason }) => {
+                Some(WebhookOutcome::Delivered { status }) => {
+                    (WebhookStage::Taken, Some(status), None)
+                }
+                Some(WebhookOutcome::Failed { status, mut reason }) => {
                     reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
                     (WebhookStage::GivenUp, status, Some(reason))
                 }

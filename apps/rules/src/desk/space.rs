@@ -14,7 +14,7 @@ use super::state::{Desk, DeskSlot};
 use super::work::DeskWriter;
 use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::slots::{SlotState as _, SlotsView, bytes_in, ids_in};
-use crate::common::weight::{times, weigh};
+use crate::common::weight::{logical_size, times};
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
 use crate::domain::records::RecordPage;
@@ -47,7 +47,7 @@ impl DeskSpace {
             return 0;
         };
         let webhooks = desk.receivers.iter().map(|receiver| receiver.signals.len());
-        weigh(&desk.config)
+        logical_size(&desk.config)
             + index.text_bytes
             + times(desk.requests.len(), REQUEST_BYTES)
             + times(webhooks.sum(), WEBHOOK_BYTES)

@@ -85,20 +85,20 @@ impl message::ChangeEvent for HostChanged {
 rejections! {
     /// The caller is not a manager.
     #[error("only managers may change a host")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
     /// The caller is a manager who bids in the sale.
     #[error("you have a paddle in this sale: ask another manager")]
-    CallerBids {} => shared "forbidden",
+    CallerBids {} => shared_code "forbidden",
     /// No entity of that kind has the ID.
     #[error("there is no such event, auction, sale or artist: check `kind` and `id`")]
-    NotFound {} => shared "not_found",
+    NotFound {} => shared_code "not_found",
     /// The new host has a paddle or a bid.
     #[error("who: this user is a bidder here; choose another host")]
-    HostBids {} => shared "bad_request",
+    HostBids {} => shared_code "bad_request",
     /// The new host is the nil ID, which stands for anonymous callers.
     #[error("who: the ID of a user")]
-    NoHost {} => shared "bad_request",
+    NoHost {} => shared_code "bad_request",
     /// The sale cannot remember another former host.
     #[error("this sale has had too many hosts and staff: a manager can run it without a transfer")]
-    TooManyHosts {} => shared "bad_request",
+    TooManyHosts {} => shared_code "bad_request",
 }

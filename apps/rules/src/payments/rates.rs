@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::common::named::Named;
 use crate::common::slots::{SlotsView, restore_slot};
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::feature_level::LEVEL_PAYMENT_TRACKING;
@@ -138,7 +138,7 @@ impl Domain for RatesSpace {
 
     fn bytes_of(&self, _: Slot, entity: Uuid) -> u64 {
         match entity {
-            RATES_ID => self.rates().map_or(0, weigh),
+            RATES_ID => self.rates().map_or(0, logical_size),
             _ => 0,
         }
     }

@@ -47,10 +47,10 @@ fn layout() -> SlotLayout {
 }
 
 fn change(expected_epoch: u64, action: Action) -> units::Command {
-    let (unit, homes) = ("parking".to_owned(), units::home_keys(layout()));
+    let (unit, home_keys) = ("parking".to_owned(), units::home_keys(layout()));
     units::Command::Change(Box::new(ChangeRequest {
         unit,
-        homes,
+        home_keys,
         expected_epoch,
         action,
         by: Uuid::nil(),

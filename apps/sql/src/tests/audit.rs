@@ -99,7 +99,10 @@ async fn an_unaltered_trail_verifies() {
     let report = report(&database).await;
     assert!(report.ok, "{report:#?}");
     let partition = &report.partitions[0];
-    assert_eq!((partition.facts, partition.unsigned_facts), (19, 4));
+    assert_eq!(
+        (partition.verified_changes, partition.unsigned_changes),
+        (19, 4)
+    );
     assert_eq!((partition.from_index, partition.to_index), (0, 17));
     assert_eq!((partition.blocks, partition.roots), (7, 2));
     assert_eq!(place.trail.head.leaves, 19);
@@ -206,8 +209,8 @@ async fn dead_lettered_changes_have_their_place_and_keep_it_when_they_are_writte
     let partition = report(&database).await.partitions.remove(0);
     assert_eq!(
         (
-            partition.facts,
-            partition.dead_lettered_facts,
+            partition.verified_changes,
+            partition.dead_lettered_changes,
             partition.findings_in_all
         ),
         (15, 4, 0),
@@ -245,8 +248,8 @@ async fn dead_lettered_changes_have_their_place_and_keep_it_when_they_are_writte
     let partition = report(&database).await.partitions.remove(0);
     assert_eq!(
         (
-            partition.facts,
-            partition.dead_lettered_facts,
+            partition.verified_changes,
+            partition.dead_lettered_changes,
             partition.findings_in_all
         ),
         (15, 1, 0),
@@ -320,7 +323,7 @@ async fn many_changes_are_split_among_several_roots() {
     connection.close().await.expect("closed");
     let report = report(&database).await;
     assert!(report.ok, "{report:#?}");
-    assert_eq!(report.partitions[0].unsigned_facts, 0);
+    assert_eq!(report.partitions[0].unsigned_changes, 0);
 }
 
 #[tokio::test]
@@ -396,8 +399,8 @@ async fn rows_from_before_the_trail_are_counted_and_not_vouched_for() {
     assert_eq!(
         (
             partition.from_index,
-            partition.earlier_facts,
-            partition.facts
+            partition.earlier_changes,
+            partition.verified_changes
         ),
         (4, 7, 8)
     );
@@ -429,13 +432,13 @@ async fn a_restored_grid_goes_on_with_the_chain_and_signs_the_seam() {
         let given = reader.record_restore(&record, TakeOver::Continue).await;
         given.expect("taken over");
         reader.close().await;
-        let seams = report(&database).await.partitions[0].seams.clone();
-        assert_eq!(seams.len(), round + 1);
+        let restores = report(&database).await.partitions[0].restores.clone();
+        assert_eq!(restores.len(), round + 1);
         assert_eq!(
-            (seams[round].from_grid, seams[round].to_grid),
+            (restores[round].from_grid, restores[round].to_grid),
             (before, to_grid)
         );
-        assert!(!seams[round].is_signed, "it has written nothing yet");
+        assert!(!restores[round].is_signed, "it has written nothing yet");
 
         let mut place = open_as(&mut connection, to_grid, 1).await.expect("its own");
         let index = 30 + round as u64;
@@ -449,12 +452,12 @@ async fn a_restored_grid_goes_on_with_the_chain_and_signs_the_seam() {
     let final_report = report(&database).await;
     assert!(final_report.ok, "{final_report:#?}");
     let partition = &final_report.partitions[0];
-    assert_eq!(partition.unsigned_facts, 0);
-    let seams = partition.seams.iter();
-    let seams: Vec<_> = seams
+    assert_eq!(partition.unsigned_changes, 0);
+    let restores = partition.restores.iter();
+    let restores: Vec<_> = restores
         .map(|seam| (seam.after_root, seam.is_signed))
         .collect();
-    assert_eq!(seams, [(2, true), (3, true)]);
+    assert_eq!(restores, [(2, true), (3, true)]);
     // Changing the grid ID without a recorded restore is detected.
     let stolen = "UPDATE pump_checkpoint SET grid_id = '00000000-0000-0000-0000-00000000005c'";
     execute(&mut connection, stolen).await;

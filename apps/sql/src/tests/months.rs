@@ -179,7 +179,11 @@ async fn expired_months_are_dropped_and_the_remaining_trail_verifies() {
         .await
         .expect("written");
     let before = report(&database).await;
-    assert_eq!((before.facts, before.dropped_index), (18, 0), "{before:#?}");
+    assert_eq!(
+        (before.verified_changes, before.dropped_index),
+        (18, 0),
+        "{before:#?}"
+    );
 
     let unsigned = maintain_months(&mut connection, 1, None).await;
     assert!(unsigned.is_err(), "a node without the key: {unsigned:?}");
@@ -198,7 +202,11 @@ async fn expired_months_are_dropped_and_the_remaining_trail_verifies() {
     let after = report(&database).await;
     assert_eq!(after.findings, []);
     assert_eq!(
-        (after.from_index, after.facts, after.expired_facts),
+        (
+            after.from_index,
+            after.verified_changes,
+            after.expired_changes
+        ),
         (13, 2, 1),
         "{after:#?}"
     );

@@ -153,7 +153,8 @@ fn wall_clock_ms() -> u64 {
 
 /// The partitions whose writers need a resync, once every writer has noticed that the database was reset.
 async fn cut_off(running: &Pump) -> Vec<u32> {
-    let is_cut_off = |writer: &WriterStatus| writer.trouble == Some(WriterErrorKind::ResyncNeeded);
+    let is_cut_off =
+        |writer: &WriterStatus| writer.error_kind == Some(WriterErrorKind::ResyncNeeded);
     wait_until("each is cut off, or up to date", async || {
         let writers = running.status();
         writers.iter().all(|writer| {

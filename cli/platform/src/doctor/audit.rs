@@ -16,7 +16,7 @@ fn edited(active: &[(u64, WriterStatus)]) -> Option<Finding> {
     let evidence: Vec<String> = active
         .iter()
         .filter_map(|(node, writer)| {
-            let error = writer.audit_trouble.as_ref()?;
+            let error = writer.audit_error.as_ref()?;
             Some(format!("node {node}: {error}"))
         })
         .collect();
@@ -62,7 +62,7 @@ mod tests {
         let mut observed = healthy();
         let mut writers = writers();
         writers[0].roots_unsigned = true;
-        writers[0].audit_trouble = Some("the newest blocks".to_owned());
+        writers[0].audit_error = Some("the newest blocks".to_owned());
         set_writers(&mut observed, 2, writers);
         let unsigned = by_code(&observed, "audit_roots_unsigned");
         assert_eq!(

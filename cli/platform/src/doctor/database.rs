@@ -111,7 +111,7 @@ fn remedy(access_error: AccessError) -> (&'static str, &'static str) {
 fn stopped(observed: &Observations, active: &[ActiveWriter]) -> Option<Finding> {
     let failing: Vec<&ActiveWriter> = active
         .iter()
-        .filter(|(_, writer)| writer.trouble == Some(WriterErrorKind::DatabaseUnreachable))
+        .filter(|(_, writer)| writer.error_kind == Some(WriterErrorKind::DatabaseUnreachable))
         .collect();
     let own = match &observed.database {
         DatabaseObservation::Unreachable(error) => {
@@ -186,7 +186,7 @@ mod tests {
             let mut observed = healthy();
             let mut writers = writers();
             writers[0].last_error = Some("the server's error".to_owned());
-            writers[0].trouble = Some(WriterErrorKind::DatabaseRefuses);
+            writers[0].error_kind = Some(WriterErrorKind::DatabaseRefuses);
             writers[0].access = Some(access_error);
             set_writers(&mut observed, 1, writers);
             observed.database = DatabaseObservation::Refuses(access_error, "no".to_owned());

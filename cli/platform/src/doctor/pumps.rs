@@ -89,7 +89,7 @@ fn stuck(active: &[ActiveWriter]) -> Vec<Finding> {
     ] {
         let writers: Vec<&ActiveWriter> = active
             .iter()
-            .filter(|(_, writer)| writer.trouble == Some(error_kind))
+            .filter(|(_, writer)| writer.error_kind == Some(error_kind))
             .collect();
         if writers.is_empty() {
             continue;
@@ -229,7 +229,7 @@ pub(super) mod tests {
         let mut observed = healthy();
         let mut writers = writers();
         writers[0].last_error = Some("the server's error".to_owned());
-        writers[0].trouble = Some(error_kind);
+        writers[0].error_kind = Some(error_kind);
         writers[0].stuck = stuck;
         set_writers(&mut observed, 1, writers);
         observed
@@ -249,7 +249,7 @@ pub(super) mod tests {
             assert_eq!(finding.severity, Severity::Critical);
             assert!(finding.evidence[0].contains("the server's error"));
         }
-        assert_eq!(examine(&failing(WriterErrorKind::Passing, false)), []);
+        assert_eq!(examine(&failing(WriterErrorKind::Transient, false)), []);
     }
 
     #[test]

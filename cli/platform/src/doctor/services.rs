@@ -15,7 +15,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let mut outages: BTreeMap<(String, String), Vec<(u64, Outage)>> = BTreeMap::new();
     for (id, status) in observed.statuses() {
         for service in cluster::outside(status) {
-            let lasting = service.trouble.filter(|one| one.lasts_s >= OUTAGE_S_MIN);
+            let lasting = service.outage.filter(|one| one.lasts_s >= OUTAGE_S_MIN);
             if let Some(outage) = lasting {
                 let place = (service.name, service.host);
                 outages.entry(place).or_default().push((id, outage));
@@ -85,7 +85,7 @@ mod tests {
         let service = ExternalService {
             name: name.to_owned(),
             host: format!("{name}.example"),
-            trouble: lasts_s.map(|lasts_s| Outage {
+            outage: lasts_s.map(|lasts_s| Outage {
                 lasts_s,
                 tries: 3,
                 error: format!("seen by {id}"),

@@ -52,7 +52,7 @@ impl NodeGauges {
         let services = self.services.read();
         for name in self.service_names.iter().copied().chain([WEBHOOK_RECEIVER]) {
             let services = services.iter().filter(|service| service.name == name);
-            let outages = services.filter_map(|service| service.trouble.as_ref());
+            let outages = services.filter_map(|service| service.outage.as_ref());
             let lasts_s = outages.map(|outage| outage.lasts_s).max();
             let lasts_s = lasts_s.unwrap_or_default();
             gauge!("grid_outside_trouble_seconds", "service" => name).set(lasts_s as f64);

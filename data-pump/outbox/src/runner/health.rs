@@ -64,10 +64,10 @@ impl QueueHealth {
 pub(super) fn report(job: &Job, step: &Step) {
     match step {
         Step::Done(_) | Step::DoneBatched(_) | Step::Again(_) => job.succeeded(),
-        Step::Unreachable(_, error) | Step::Refused(error) | Step::RetryAfter(_, error) => {
+        Step::Unreachable(_, error) | Step::Rejected(error) | Step::RetryAfter(_, error) => {
             job.failed(error)
         }
         // A job that is given up has its own health finding.
-        Step::Waits(..) | Step::Busy | Step::GivenUp(_) => {}
+        Step::Postponed(..) | Step::Busy | Step::GivenUp(_) => {}
     }
 }

@@ -1,6 +1,6 @@
 //! Runs the outbox jobs of the partitions that this node leads.
 //!
-//! One loop scans the partitions for unfinished jobs (the field `errands`), queues them, starts the attempts that are due, and
+//! One loop scans the partitions for unfinished jobs, queues them, starts the attempts that are due, and
 //! commits their results to the log. `Job` is not an outbox job, but the handle through which a background task reports its health.
 
 mod batched_results;
@@ -198,14 +198,18 @@ async fn scan(
     let mut open_jobs = BTreeSet::new();
     for partition in client.local_partitions() {
         let after = last_queued.get(&partition).copied().unwrap_or(0);
-        let Some(OpenJobs { grid, errands }) = client.jobs_after(partition, after) else {
+        let Some(OpenJobs {
+            grid,
+            errands: page,
+        }) = client.jobs_after(partition, after)
+        else {
             continue;
         };
         // `grid` is the grid that owns the partition's jobs. Another ID means a restore that is not yet released; see `ownership`.
         match grid {
             Some(grid) if grid != client.grid_id() => continue,
             Some(_) => {}
-            None if errands.is_empty() || restore_hold.is_active(client).await => continue,
+            None if page.is_empty() || restore_hold.is_active(client).await => continue,
             None => {
                 let grid = client.grid_id();
                 // Claim the jobs, and queue them in this same scan: a unit's request could expire before the next scan.
@@ -214,9 +218,9 @@ async fn scan(
                 }
             }
         }
-        let last = errands.last().map_or(after, |job| job.number);
+        let last = page.last().map_or(after, |job| job.number);
         last_queued.insert(partition, last);
-        let waiting = errands.into_iter().filter(|job| job.given_up.is_none());
+        let waiting = page.into_iter().filter(|job| job.given_up.is_none());
         for job in waiting {
             let job_id = (partition, job.number);
             if !queues.contains(job_id) {
@@ -293,18 +297,18 @@ async fn attempt(
     let update = match step {
         Step::Done(result) | Step::DoneBatched(result) => JobUpdate::Done { number, result },
         Step::Again(pause) => return next_attempt(JobState::default(), pause, ErrorUpdate::Clear),
-        Step::Waits(pause, why) => {
+        Step::Postponed(pause, why) => {
             return next_attempt(JobState::default(), pause, ErrorUpdate::Set(why));
         }
         Step::Busy => return next_attempt(job_state, BUSY_PAUSE, ErrorUpdate::Unchanged),
         Step::Unreachable(pause, reason) => return failed(pause, reason),
-        Step::Refused(reason) if job_state.rejections < REJECTIONS_MAX => {
+        Step::Rejected(reason) if job_state.rejections < REJECTIONS_MAX => {
             return failed(None, reason);
         }
         Step::RetryAfter(delay, reason) if job_state.rejections < REJECTIONS_MAX => {
             return failed(Some(delay.max(job_state.failed().1)), reason);
         }
-        Step::Refused(reason) | Step::RetryAfter(_, reason) | Step::GivenUp(reason) => {
+        Step::Rejected(reason) | Step::RetryAfter(_, reason) | Step::GivenUp(reason) => {
             tracing::warn!(%partition, number, reason, "an outbox job is given up; see `grid outbox list`");
             JobUpdate::GivenUp { number, reason }
         }
@@ -322,7 +326,7 @@ async fn attempt(
 }
 
 fn count_rejection(mut job_state: JobState, step: &Step) -> JobState {
-    job_state.rejections += u32::from(matches!(step, Step::Refused(_) | Step::RetryAfter(..)));
+    job_state.rejections += u32::from(matches!(step, Step::Rejected(_) | Step::RetryAfter(..)));
     job_state
 }
 
@@ -330,7 +334,7 @@ fn count_rejection(mut job_state: JobState, step: &Step) -> JobState {
 async fn catching_panic(attempt: BoxFuture<'_, Step>) -> Step {
     let caught = AssertUnwindSafe(attempt).catch_unwind().await;
     caught.unwrap_or_else(|_| {
-        Step::Refused("the attempt panicked; report a bug with the node's log".to_owned())
+        Step::Rejected("the attempt panicked; report a bug with the node's log".to_owned())
     })
 }
 
@@ -351,7 +355,7 @@ mod tests {
     #[test]
     fn an_outage_does_not_count_as_rejections() {
         let after = |state, step| count_rejection(state, &step).failed().0;
-        let mut state = after(JobState::default(), Step::Refused(String::new()));
+        let mut state = after(JobState::default(), Step::Rejected(String::new()));
         for _ in 0..REJECTIONS_MAX {
             state = after(state, Step::Unreachable(None, String::new()));
         }
@@ -365,6 +369,6 @@ mod tests {
             panic!("a bug")
         }
         let step = catching_panic(Box::pin(faulty())).await;
-        assert!(matches!(step, Step::Refused(error) if error.contains("panicked")));
+        assert!(matches!(step, Step::Rejected(error) if error.contains("panicked")));
     }
 }

@@ -175,7 +175,7 @@ mod tests {
         let (progress, slow) = (Progress::default(), QueueSpec::new("slow", 1));
         let mut queues = Queues::new(progress.clone());
         let profile = JobProfile {
-            kind: JobKind::Signal,
+            kind: JobKind::Webhook,
             priority: Priority::Normal,
             receiver: None,
         };

@@ -92,7 +92,7 @@ impl<'a> RunningJob<'a> {
                 }
                 // This node no longer leads the partition.
                 (Some(_), None) => Step::Busy,
-                (None, _) => Step::Refused("this node sends no requests".to_owned()),
+                (None, _) => Step::Rejected("this node sends no requests".to_owned()),
             }
         })
     }
@@ -100,7 +100,7 @@ impl<'a> RunningJob<'a> {
     /// Makes one attempt to deliver the job's webhook.
     pub fn deliver_webhook(self, webhook: &'a Webhook) -> BoxFuture<'a, Step> {
         let rejected = |reason: &str| {
-            DeliveryOutcome::Finished(WebhookOutcome::Refused {
+            DeliveryOutcome::Finished(WebhookOutcome::Failed {
                 status: None,
                 reason: reason.to_owned(),
             })

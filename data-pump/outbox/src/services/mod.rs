@@ -159,7 +159,7 @@ impl ServiceCaller {
 
     async fn open(&self, unit: &str, receiver: &Receiver) -> Result<Stream, String> {
         let guard = match self.section(unit, receiver) {
-            Some(_) => self.guard.allowing(&receiver.host),
+            Some(_) => self.guard.trusting_host(&receiver.host),
             None => self.guard.clone(),
         };
         let addresses = guard.addresses(receiver).await?;

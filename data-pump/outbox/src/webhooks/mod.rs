@@ -99,7 +99,7 @@ impl DeliveryFailure {
             .status
             .is_some_and(|status| FINAL_STATUSES.contains(&status));
         if is_final || (age_ms > RETRY_PERIOD_MS && failures >= TRIES_MIN) {
-            return DeliveryOutcome::Finished(WebhookOutcome::Refused {
+            return DeliveryOutcome::Finished(WebhookOutcome::Failed {
                 status: self.status.map(|status| status.as_u16()),
                 reason: self.reason,
             });
@@ -170,7 +170,7 @@ impl WebhookSender {
         let Some(receiver) = Receiver::parse(&webhook.url) else {
             let reason = "its address is none, such as https://orders.example/signals".to_owned();
             let status = None;
-            return finish(webhook, WebhookOutcome::Refused { status, reason });
+            return finish(webhook, WebhookOutcome::Failed { status, reason });
         };
         let began = Instant::now();
         let delivery =
@@ -180,7 +180,7 @@ impl WebhookSender {
             Err(format!("it does not answer within {timeout_s} s").into())
         });
         let next = match result {
-            Ok(status) => DeliveryOutcome::Finished(WebhookOutcome::Taken {
+            Ok(status) => DeliveryOutcome::Finished(WebhookOutcome::Delivered {
                 status: status.as_u16(),
             }),
             Err(failure) => failure.next(job_attempt.now.millis_since(since), job_attempt.failures),
@@ -264,8 +264,8 @@ fn classify(head: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
 /// Counts a finished webhook, and logs the reason if it was not delivered.
 fn finish(webhook: &Webhook, outcome: WebhookOutcome) -> DeliveryOutcome {
     let label = match &outcome {
-        WebhookOutcome::Taken { .. } => "taken",
-        WebhookOutcome::Refused { reason, .. } => {
+        WebhookOutcome::Delivered { .. } => "taken",
+        WebhookOutcome::Failed { reason, .. } => {
             let (receiver, number) = (webhook.receiver, webhook.number);
             tracing::warn!(%receiver, number, reason, "a webhook was not delivered, and will not be retried");
             "refused"

@@ -116,7 +116,7 @@ impl AddressGuard {
     }
 
     /// A guard that allows plain HTTP and any address for `host`, which the operator has named in `[services]`.
-    pub(crate) fn allowing(&self, host: &str) -> Self {
+    pub(crate) fn trusting_host(&self, host: &str) -> Self {
         Self {
             hosts: vec![host.to_owned()],
             allows_http: true,

@@ -100,7 +100,7 @@ async fn attempt_once(sender: &WebhookSender, url: String) -> DeliveryOutcome {
 }
 
 fn delivered(status: u16) -> DeliveryOutcome {
-    DeliveryOutcome::Finished(WebhookOutcome::Taken { status })
+    DeliveryOutcome::Finished(WebhookOutcome::Delivered { status })
 }
 
 /// The error of an attempt that will be retried.
@@ -209,7 +209,7 @@ async fn a_redirect_is_named_and_not_followed() {
 async fn a_webhook_is_not_retried_after_status_410_or_with_an_invalid_url() {
     let (address, _) = receiver(&["HTTP/1.1 410 Gone\r\n\r\n"]).await;
     let sent = attempt_once(&new_sender(&["127.0.0.0/8"]), format!("http://{address}")).await;
-    let refused = WebhookOutcome::Refused {
+    let refused = WebhookOutcome::Failed {
         status: Some(410),
         reason: "it answers 410 Gone".to_owned(),
     };
@@ -218,7 +218,7 @@ async fn a_webhook_is_not_retried_after_status_410_or_with_an_invalid_url() {
     assert!(
         matches!(
             sent,
-            DeliveryOutcome::Finished(WebhookOutcome::Refused { status: None, .. })
+            DeliveryOutcome::Finished(WebhookOutcome::Failed { status: None, .. })
         ),
         "{sent:?}"
     );
@@ -360,7 +360,7 @@ fn deliveries_are_retried_for_three_days_and_honour_retry_after() {
     assert_eq!([60, 99_999].map(|wait_s| pause(wait_s, 1)), [60, 3_600]);
     let late = |failures| failure(0).next(RETRY_PERIOD_MS + 1, failures);
     assert!(matches!(late(TRIES_MIN - 1), DeliveryOutcome::Again(..)));
-    let refused = WebhookOutcome::Refused {
+    let refused = WebhookOutcome::Failed {
         status: None,
         reason: "away".to_owned(),
     };

@@ -9,7 +9,7 @@ use super::finding::{Fault, Finding};
 const NAMED_MAX: usize = 4;
 
 /// Fills in the kind and entity of the first missing changes, if `query` finds a row that still refers to them.
-pub(super) async fn name_missing(
+pub(super) async fn describe_missing(
     query: &'static str,
     connection: &mut PgConnection,
     partition: i32,

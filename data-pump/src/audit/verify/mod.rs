@@ -125,24 +125,30 @@ pub struct PartitionReport {
     /// End of the verified range, inclusive.
     pub to_index: i64,
     /// Number of changes that match their hashes.
-    pub facts: u64,
-    /// How many of `facts` the database rejected. They are dead-lettered, or were dropped from the dead-letter queue.
+    #[serde(rename = "facts")]
+    pub verified_changes: u64,
+    /// How many of `verified_changes` the database rejected. They are dead-lettered, or were dropped from the dead-letter queue.
     #[serde(rename = "parked_facts")]
-    pub dead_lettered_facts: u64,
-    /// How many of `facts` a restore has left out. They are in `dead_letter_dropped`.
-    pub left_out_facts: u64,
+    pub dead_lettered_changes: u64,
+    /// How many of `verified_changes` a restore has left out. They are in `dead_letter_dropped`.
+    #[serde(rename = "left_out_facts")]
+    pub left_out_changes: u64,
     /// Retention has dropped the changes up to this log index; 0 if it has dropped none.
     pub dropped_index: i64,
     /// Number of dropped changes that blocks still list.
-    pub expired_facts: u64,
+    #[serde(rename = "expired_facts")]
+    pub expired_changes: u64,
     /// Number of rows that predate the audit trail.
-    pub earlier_facts: u64,
+    #[serde(rename = "earlier_facts")]
+    pub earlier_changes: u64,
     /// The ranges that the trail itself records as missing from the database.
     pub gaps: Vec<Gap>,
     /// Takeovers by restored grids, oldest first.
-    pub seams: Vec<RestoreBoundary>,
+    #[serde(rename = "seams")]
+    pub restores: Vec<RestoreBoundary>,
     /// Number of changes after the newest signed root.
-    pub unsigned_facts: u64,
+    #[serde(rename = "unsigned_facts")]
+    pub unsigned_changes: u64,
     /// Number of blocks read.
     pub blocks: u64,
     /// Number of signed roots read.
@@ -152,7 +158,8 @@ pub struct PartitionReport {
     /// Number of blocks and snapshot chunks in the log archive.
     pub archived_parts: u64,
     /// How many of `archived_parts` were not checked because their key is unavailable.
-    pub unopened_parts: u64,
+    #[serde(rename = "unopened_parts")]
+    pub undecrypted_parts: u64,
     /// The hashes in [`VerifyOptions::since_hashes`] that match a root of this partition.
     #[serde(skip)]
     found_hashes: Vec<Hash>,
@@ -257,7 +264,8 @@ async fn check_archive(
     for report in reports {
         let partition = PartitionId(report.partition.unsigned_abs());
         let integrity = reader.check_integrity(partition).await?;
-        (report.archived_parts, report.unopened_parts) = (integrity.parts, integrity.undecrypted);
+        (report.archived_parts, report.undecrypted_parts) =
+            (integrity.parts, integrity.undecrypted);
         let mut findings = Findings::default();
         for (index, detail) in integrity.damage {
             let order = i64::try_from(index).unwrap_or(i64::MAX);

@@ -3,7 +3,7 @@
 //!
 //! All reads use one database snapshot, and fetch one page of blocks at a time.
 //!
-//! A *block* holds the hashes of one transaction's changes (*facts* in the report). A *root* is a signed Merkle root over a range
+//! A *block* holds the hashes of one transaction's changes. A *root* is a signed Merkle root over a range
 //! of blocks. A *cut* is the signed record of the changes that retention has dropped. Findings are sorted by log index, so
 //! `i64::MIN` lists one first and `i64::MAX` last.
 
@@ -11,7 +11,7 @@ use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
 use super::finding::{Fault, Findings};
-use super::missing_changes::name_missing;
+use super::missing_changes::describe_missing;
 use super::roots::Roots;
 use super::rows::{Comparison, IndexAndSeq};
 use super::{Gap, PartitionReport, Progress, RootRef, Verification};
@@ -117,7 +117,7 @@ struct PartitionVerifier<'a> {
     /// Positions and hashes of the next rows to compare.
     expected: Vec<(IndexAndSeq, Hash)>,
     dropped_index: i64,
-    earlier_facts: i64,
+    earlier_changes: i64,
     gaps: Vec<Gap>,
     blocks: u64,
     comparison: Comparison,
@@ -162,7 +162,7 @@ impl<'a> PartitionVerifier<'a> {
             };
         }
         let last_index = anchor.as_ref().map_or(base_index, |root| root.last_index);
-        let earlier_facts = match base_index {
+        let earlier_changes = match base_index {
             0 => 0,
             _ => {
                 sqlx::query_scalar(
@@ -191,7 +191,7 @@ impl<'a> PartitionVerifier<'a> {
             compared_index: last_index,
             expected: Vec::new(),
             dropped_index,
-            earlier_facts,
+            earlier_changes,
             gaps: Vec::new(),
             blocks: 0,
             application,
@@ -332,7 +332,7 @@ impl<'a> PartitionVerifier<'a> {
         let findings_in_all = self.findings.total;
         let mut findings = self.findings.sorted();
         if let Some(query) = self.application.schema().missing_change_query {
-            name_missing(query, connection, self.partition, &mut findings).await?;
+            describe_missing(query, connection, self.partition, &mut findings).await?;
         }
         let left_out: i64 = sqlx::query_scalar(
             "SELECT count(*) FROM dead_letter_dropped WHERE partition = $1 AND log_index > $2 AND reason = 'left_out'",
@@ -341,26 +341,26 @@ impl<'a> PartitionVerifier<'a> {
         .bind(self.from_index)
         .fetch_one(connection)
         .await?;
-        let left_out_facts = left_out.unsigned_abs();
+        let left_out_changes = left_out.unsigned_abs();
         let unsigned = self.head.leaves.saturating_sub(self.roots.signed_leaves);
         Ok(PartitionReport {
             partition: self.partition,
             from_index: self.from_index,
             to_index: self.last_index,
-            facts: compared.matching,
-            dead_lettered_facts: compared.dead_lettered.saturating_sub(left_out_facts),
-            left_out_facts,
+            verified_changes: compared.matching,
+            dead_lettered_changes: compared.dead_lettered.saturating_sub(left_out_changes),
+            left_out_changes,
             dropped_index: self.dropped_index,
-            expired_facts: compared.expired,
+            expired_changes: compared.expired,
             found_hashes: self.roots.found_hashes,
-            earlier_facts: u64::try_from(self.earlier_facts).unwrap_or(0),
+            earlier_changes: u64::try_from(self.earlier_changes).unwrap_or(0),
             gaps: self.gaps,
-            seams: self.roots.restore_boundaries,
-            unsigned_facts: u64::try_from(unsigned).unwrap_or(0),
+            restores: self.roots.restore_boundaries,
+            unsigned_changes: u64::try_from(unsigned).unwrap_or(0),
             blocks: self.blocks,
             roots: self.roots.checked,
             archived_parts: 0,
-            unopened_parts: 0,
+            undecrypted_parts: 0,
             newest_root: self.roots.newest.as_ref().map(|root| RootRef {
                 number: root.number,
                 hash: hex::encode(root.hash()),

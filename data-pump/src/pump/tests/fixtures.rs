@@ -154,7 +154,7 @@ pub(crate) async fn write(
 }
 
 pub(crate) fn placed(batch: &ChangeBatch<Change>) -> impl Iterator<Item = LoggedChange<'_>> {
-    values::placed(APPLICATION.kind(), batch)
+    values::logged_changes(APPLICATION.kind(), batch)
 }
 
 /// 2025-10-09 09:00:00 UTC.

@@ -149,7 +149,7 @@ pub(super) async fn start(
     let fingerprint = format!("{unit} {expected_epoch} {} {digest}", action.name());
     let request = ChangeRequest {
         unit: unit.to_owned(),
-        homes: shared.units.homes.clone(),
+        home_keys: shared.units.home_keys.clone(),
         expected_epoch,
         action,
         by: operator.caller.user.0,
@@ -414,7 +414,7 @@ pub(crate) async fn change(
     })
 }
 
-/// Retries or discards all of a unit's failed tasks. `homes` has one routing key per partition.
+/// Retries or discards all of a unit's failed tasks. `home_keys` has one routing key per partition.
 async fn resolve_failed(
     shared: &Shared,
     operator: &AuthenticatedCaller,
@@ -423,7 +423,7 @@ async fn resolve_failed(
 ) -> HttpResult {
     require_deployed(shared, unit).await?;
     let fingerprint = format!("{unit} {discard}");
-    let commands = shared.units.homes.iter().map(|home| {
+    let commands = shared.units.home_keys.iter().map(|home| {
         let command = Command::Failed {
             home: *home,
             unit: unit.to_owned(),

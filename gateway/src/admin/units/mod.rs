@@ -73,7 +73,9 @@ async fn query_all(
         )
     };
     let (mut answers, mut unreachable) = (Vec::new(), Vec::new());
-    for (partition, result) in (0..).zip(join_all(shared.units.homes.iter().map(query_one)).await) {
+    for (partition, result) in
+        (0..).zip(join_all(shared.units.home_keys.iter().map(query_one)).await)
+    {
         match result {
             Ok(Ok(answer)) => answers.push((partition, answer)),
             _ => unreachable.push(partition),
@@ -84,7 +86,7 @@ async fn query_all(
 
 /// A unit's description from partition 0, which coordinates deployments.
 async fn description(shared: &Shared, unit: &str) -> Result<Option<Description>, Failure> {
-    description_at(shared, shared.units.homes[0], unit).await
+    description_at(shared, shared.units.home_keys[0], unit).await
 }
 
 async fn description_at(

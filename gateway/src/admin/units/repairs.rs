@@ -276,7 +276,7 @@ pub(super) async fn resolve(
     let mut by_home: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for TaskName { entity, task } in tasks {
         let key = resolve_address(&shared, &unit, &entity, began).await?.key;
-        let home = shared.units.homes[shared.grid.layout.partition_of(key).0 as usize];
+        let home = shared.units.home_keys[shared.grid.layout.partition_of(key).0 as usize];
         by_home.entry(home).or_default().push((key, task));
     }
     let commands = by_home.into_iter().map(|(home, tasks)| {

@@ -227,7 +227,7 @@ pub(super) async fn query(
     operator: AuthenticatedCaller,
     uri: Uri,
 ) -> HttpResult {
-    let (query, coverage) = SpaceQuery::in_url(&uri, Some(&name))?;
+    let (query, coverage) = SpaceQuery::from_url(&uri, Some(&name))?;
     let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
     ok(&query.page(&shared, &access, coverage).await?)
 }
@@ -244,7 +244,7 @@ pub(super) async fn entry(
         key: String,
     }
 
-    let EntryKey { key } = RawRequest::Query(&uri).read_described()?;
+    let EntryKey { key } = RawRequest::Query(&uri).read_with_hints()?;
     let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
     ok(&read_entry(&shared, &access, &key, None)
         .await?

@@ -15,14 +15,14 @@ use super::problem::Problem;
 use crate::admin::routes::PREFIX;
 use crate::failure::Failure;
 use crate::protocol::misplaced::{
-    EffectiveRequest, KnownFields, Place, body_as_json, each_field, query_as_json,
+    EffectiveRequest, KnownFields, RequestPart, body_as_json, each_field, query_as_json,
 };
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::shared::Shared;
 
 /// The fields of each admin route and their place, by method and path. Routes that take a file are left out.
 #[derive(Debug)]
-pub(super) struct AdminFields(BTreeMap<String, (KnownFields, Place)>);
+pub(super) struct AdminFields(BTreeMap<String, (KnownFields, RequestPart)>);
 
 /// A field of a JSON object. The document is too large to build as a tree.
 fn field<'a>(json: &'a str, wanted: &str) -> &'a str {
@@ -66,10 +66,13 @@ impl AdminFields {
     }
 }
 
-fn fields_of(operation: &Value, resolve: &dyn Fn(&Value) -> Value) -> Option<(KnownFields, Place)> {
+fn fields_of(
+    operation: &Value,
+    resolve: &dyn Fn(&Value) -> Value,
+) -> Option<(KnownFields, RequestPart)> {
     if let Some(body) = operation.get("requestBody") {
         let schema = resolve(&body["content"].get("application/json")?["schema"]);
-        return Some((KnownFields::of(&schema), Place::Body));
+        return Some((KnownFields::of(&schema), RequestPart::Body));
     }
     let mut schema = json!({});
     for parameter in operation["parameters"]
@@ -82,7 +85,7 @@ fn fields_of(operation: &Value, resolve: &dyn Fn(&Value) -> Value) -> Option<(Kn
             schema["properties"][parameter["name"].as_str()?] = parameter["schema"].clone();
         }
     }
-    Some((KnownFields::of(&schema), Place::Query))
+    Some((KnownFields::of(&schema), RequestPart::Query))
 }
 
 pub(super) async fn check(
@@ -111,7 +114,11 @@ pub(super) async fn check(
         ..EffectiveRequest::new(
             known,
             *place,
-            if *place == Place::Body { &body } else { &query },
+            if *place == RequestPart::Body {
+                &body
+            } else {
+                &query
+            },
         )
     };
     for fields in [&query, &body] {

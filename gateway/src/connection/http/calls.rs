@@ -20,14 +20,14 @@ use super::problem::{Problem, no_method};
 use crate::auth::Caller;
 use crate::calls::large::LargeRequest;
 use crate::calls::{Call, CallTable, Cost, PathValues, RawRequest, Requester};
-use crate::connection::strays;
+use crate::connection::unread_fields;
 use crate::failure::Failure;
 use crate::protocol::misplaced::query_as_json;
 use crate::protocol::shape::checked_text;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
 use crate::spaces::query::{ENTRIES_PATH, QUERY};
-use crate::units::check_stray;
+use crate::units::reject_misplaced_input;
 use crate::units::routes::{self, FIND_PATH, HANDLER_PATH, find_uri, request_of};
 
 pub(super) fn routes(table: &'static CallTable) -> Router<Arc<Shared>> {
@@ -37,7 +37,7 @@ pub(super) fn routes(table: &'static CallTable) -> Router<Arc<Shared>> {
         .route(FIND_PATH, on(MethodFilter::GET, serve_find));
     table.iter().fold(router, |router, call| {
         let method = MethodFilter::try_from(call.method.clone()).unwrap_or(MethodFilter::POST);
-        let methods = match call.takes_put {
+        let methods = match call.accepts_put {
             true => method.or(MethodFilter::PUT),
             false => method,
         };
@@ -60,7 +60,7 @@ pub(super) fn call_of(table: &'static CallTable, request: &Request) -> Option<&'
     }
     let has_method = |call: &&Call| match *request.method() {
         Method::HEAD => call.method == Method::GET,
-        Method::PUT => call.takes_put,
+        Method::PUT => call.accepts_put,
         ref method => call.method == method,
     };
     table.at_path(pattern).find(has_method)
@@ -95,23 +95,23 @@ async fn serve_unit(
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let ignored_fields = body.ignored_fields();
-    let (body, stray) = match call.is_command() {
+    let (body, unread) = match call.is_command() {
         true => (
             Some(checked_text(body.bytes(PAYLOAD_BYTES_MAX).await?)?),
             None,
         ),
-        false => (None, body.stray().await?),
+        false => (None, body.unread_fields().await?),
     };
     let json = request_of(&shared, &path, &uri, body).await?;
     let by = Requester {
         caller,
         key: key.as_deref(),
     };
-    if let Some(stray) = stray {
-        Box::pin(check_stray(
+    if let Some(unread) = unread {
+        Box::pin(reject_misplaced_input(
             (&shared, by),
             (call, RawRequest::Data(&json)),
-            &stray,
+            &unread,
         ))
         .await?;
     }
@@ -169,35 +169,35 @@ async fn serve(
         }
         let raw = RawRequest::Body(&json);
         if let Some(query) = &query {
-            call.check_stray(by, (&path_values, raw), query)?;
+            call.reject_misplaced(by, (&path_values, raw), query)?;
         }
         begin(raw)?.await?
     } else if call.is_command() && call.takes_input() {
         let reader = body.start_reading(call.bytes_max).await?;
-        if let Some(start) = reader.if_large() {
+        if let Some(start) = reader.start_if_large() {
             let admitted = LargeRequest::admit((&shared, by), (call, &path_values), start);
             let request = Box::pin(admitted).await?;
             let body = reader.finish().await?;
             if let Some(query) = &query {
                 let raw = RawRequest::Body(str::from_utf8(&body).unwrap_or_default());
-                strays::check((&shared, by), (call, &path_values, raw), query).await?;
+                unread_fields::check((&shared, by), (call, &path_values, raw), query).await?;
             }
             Box::pin(request.run(body, |json| RawRequest::Body(json))).await?
         } else {
             json = checked_text(reader.finish().await?)?;
             let raw = RawRequest::Body(&json);
             if let Some(query) = &query {
-                strays::check((&shared, by), (call, &path_values, raw), query).await?;
+                unread_fields::check((&shared, by), (call, &path_values, raw), query).await?;
             }
             begin(raw)?.await?
         }
     } else {
         let raw = RawRequest::Query(&uri);
         if let Some(query) = &query {
-            call.check_stray(by, (&path_values, raw), query)?;
+            call.reject_misplaced(by, (&path_values, raw), query)?;
         }
-        if let Some(stray) = body.stray().await? {
-            strays::check((&shared, by), (call, &path_values, raw), &stray).await?;
+        if let Some(unread) = body.unread_fields().await? {
+            unread_fields::check((&shared, by), (call, &path_values, raw), &unread).await?;
         }
         begin(raw)?.await?
     };

@@ -18,14 +18,14 @@ use super::ignored_fields::IgnoredFields;
 use super::problem::Problem;
 use super::reader::BodyReader;
 use crate::auth::{Caller, Identified, PeerAddress};
-use crate::body_budget::{Lane, Reservation, SMALL_BYTES_MAX, parsing_bytes};
+use crate::body_budget::{Reservation, SMALL_BYTES_MAX, Tier, parsing_bytes};
 use crate::calls::{RawRequest, Requester};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::misplaced::body_as_json;
 use crate::protocol::page::Paging;
 use crate::protocol::shape::{BODY_BYTES_MAX, checked_text};
-use crate::protocol::unknown_fields::{self, Purpose};
+use crate::protocol::unknown_fields::{self, Strictness};
 use crate::quotas::has_staff_role;
 use crate::shared::Shared;
 
@@ -108,7 +108,7 @@ impl<S: Sync> FromRequestParts<S> for Listing {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        Ok(Self(RawRequest::Query(&parts.uri).read_described()?))
+        Ok(Self(RawRequest::Query(&parts.uri).read_with_hints()?))
     }
 }
 
@@ -185,14 +185,14 @@ impl Body {
     ) -> Result<T, Failure> {
         let shared = Arc::clone(&self.shared);
         let reader = self.start_reading(BODY_BYTES_MAX).await?;
-        let Some((_, length)) = reader.if_large() else {
+        let Some((_, length)) = reader.start_if_large() else {
             return parse(checked_text(reader.finish().await?)?);
         };
         let budget = &shared.body_budget;
-        let received = budget.reserve_receive(Lane::Public, length).await?;
+        let received = budget.reserve_receive(Tier::Public, length).await?;
         let json = checked_text(reader.finish().await?)?;
         let parsed = budget
-            .reserve_parse(Lane::Public, parsing_bytes(&json))
+            .reserve_parse(Tier::Public, parsing_bytes(&json))
             .await?;
         let parsing = tokio::task::spawn_blocking(move || {
             let _reserved = (received, parsed);
@@ -210,13 +210,13 @@ impl Body {
     ) -> Result<(String, Option<Reservation>), Failure> {
         let shared = Arc::clone(&self.shared);
         let (reader, mut reserved) = (self.start_reading(limit).await?, None);
-        let length = reader.if_large().map(|(_, length)| length);
+        let length = reader.start_if_large().map(|(_, length)| length);
         if let Some(length) = length {
-            let lane = match has_staff_role(&shared, caller) {
-                true => Lane::Staff,
-                false => Lane::Public,
+            let tier = match has_staff_role(&shared, caller) {
+                true => Tier::Staff,
+                false => Tier::Public,
             };
-            reserved = Some(shared.body_budget.reserve_receive(lane, length).await?);
+            reserved = Some(shared.body_budget.reserve_receive(tier, length).await?);
         }
         Ok((utf8(reader.finish().await?)?, reserved))
     }
@@ -226,7 +226,7 @@ impl Body {
         self,
     ) -> Result<T, Failure> {
         let json = utf8(self.bytes(BODY_BYTES_MAX).await?)?;
-        RawRequest::Body(if json.is_empty() { "{}" } else { &json }).read_described()
+        RawRequest::Body(if json.is_empty() { "{}" } else { &json }).read_with_hints()
     }
 
     /// Reads a file. The caller must limit the number of concurrent reads.
@@ -235,7 +235,7 @@ impl Body {
     }
 
     /// The fields in the body of a request that takes none, as a JSON object.
-    pub(crate) async fn stray(self) -> Result<Option<String>, Failure> {
+    pub(crate) async fn unread_fields(self) -> Result<Option<String>, Failure> {
         if self.body.is_end_stream() {
             return Ok(None);
         }
@@ -253,7 +253,7 @@ impl Body {
     {
         let ignored_fields = self.ignored_fields();
         let read = |json: String| {
-            unknown_fields::read(&json, Purpose::Act, &|_| false).map_err(Failure::bad_request)
+            unknown_fields::read(&json, Strictness::Typos, &|_| false).map_err(Failure::bad_request)
         };
         let (value, fields) = self.parse(read).await?;
         ignored_fields.note(fields);

@@ -45,13 +45,13 @@ impl BodyReader {
     }
 
     /// For a large body, the bytes read so far and an upper bound on the total length.
-    pub(super) fn if_large(&self) -> Option<(&[u8], usize)> {
+    pub(super) fn start_if_large(&self) -> Option<(&[u8], usize)> {
         (self.bytes.len() > SMALL_BYTES_MAX).then_some((&self.bytes, self.length))
     }
 
     /// Reads the remainder and returns the whole body.
     pub(super) async fn finish(mut self) -> Result<Vec<u8>, Failure> {
-        if self.if_large().is_some() {
+        if self.start_if_large().is_some() {
             // Growing by doubling would take more than was reserved.
             let rest = self.length.saturating_sub(self.bytes.len());
             self.bytes.reserve_exact(rest);
@@ -99,10 +99,10 @@ mod tests {
     async fn only_the_start_is_read_first_and_the_limit_holds_without_a_length() {
         let start = |body| BodyReader::start(body, 64 << 10, Duration::from_secs(30));
         let small = start(chunked(16)).await.expect("small");
-        assert!(small.if_large().is_none());
+        assert!(small.start_if_large().is_none());
         let large = start(chunked(64)).await.expect("large");
         let seen = large
-            .if_large()
+            .start_if_large()
             .map(|(start, length)| (start.len(), length));
         assert_eq!(seen, Some((17 << 10, 64 << 10)));
         assert_eq!(large.finish().await.expect("fits").len(), 64 << 10);

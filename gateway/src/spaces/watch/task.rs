@@ -246,7 +246,7 @@ impl Watch {
             }
             let _guard = shared
                 .hub
-                .query_lock_of(shared.units.homes[partition.0 as usize])
+                .query_lock_of(shared.units.home_keys[partition.0 as usize])
                 .await;
             let replayed = replay(
                 &shared.hub,
@@ -321,7 +321,7 @@ impl Watch {
             home: self
                 .filter
                 .route(&self.space)
-                .unwrap_or(shared.units.homes[partition.0 as usize]),
+                .unwrap_or(shared.units.home_keys[partition.0 as usize]),
             filter: self.filter.clone(),
             after,
             reverse: false,

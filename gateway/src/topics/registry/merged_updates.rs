@@ -64,7 +64,7 @@ impl Stream {
         let mut dispatches = Vec::new();
         for pace in Pace::merged() {
             let pending = &mut pending[pace.index()];
-            let audience = match (&next.update, &next.own) {
+            let audience = match (&next.update, &next.private) {
                 (None, _) if pending.remove(&topic) => self.subscribers.at(pace),
                 (Some(_), Some((owner, _))) if pending.contains(&topic) => {
                     self.subscribers.of(*owner, iter::once(pace))

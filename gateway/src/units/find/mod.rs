@@ -160,7 +160,7 @@ async fn fill_page(
 ) -> Result<(Found, usize), Failure> {
     let limit = find.range.limit;
     let share = match context.coverage {
-        Coverage::Complete => share_of(limit as usize, context.shared.units.homes.len()) as u32,
+        Coverage::Complete => share_of(limit as usize, context.shared.units.home_keys.len()) as u32,
         // A second round would wait for the missing partitions again.
         Coverage::Partial { .. } => limit,
     };
@@ -183,7 +183,7 @@ async fn gather(
     rows_each: u32,
 ) -> Result<(Found, usize), Failure> {
     let (shared, mut queries) = (context.shared, Vec::new());
-    for home in &shared.units.homes {
+    for home in &shared.units.home_keys {
         let query = query_partition(&shared.grid, *home, find, rows_each);
         queries.push(context.coverage.wait(Box::pin(query)));
     }

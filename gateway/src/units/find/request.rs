@@ -67,7 +67,7 @@ impl From<Box<RawValue>> for Operand {
 }
 
 impl Operand {
-    fn in_url(text: String) -> Self {
+    fn from_url(text: String) -> Self {
         let json = text
             .starts_with('"')
             .then(|| serde_json::from_str(&text).ok());
@@ -86,14 +86,14 @@ impl Operand {
 
 pub(super) fn read(_: &Call, sent: RawRequest<'_>) -> Result<(UnitFind, Vec<String>), Failure> {
     let find = match sent {
-        RawRequest::Query(uri) => UnitFind::in_url(uri).map_err(Failure::bad_request)?,
-        _ => sent.read_described()?,
+        RawRequest::Query(uri) => UnitFind::from_url(uri).map_err(Failure::bad_request)?,
+        _ => sent.read_with_hints()?,
     };
     Ok((find, Vec::new()))
 }
 
 impl UnitFind {
-    fn in_url(uri: &Uri) -> Result<Self, String> {
+    fn from_url(uri: &Uri) -> Result<Self, String> {
         let (mut find, mut seen) = (Self::default(), Vec::new());
         let pairs = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
         for (name, text) in pairs.into_owned() {
@@ -105,12 +105,12 @@ impl UnitFind {
                 "name" => find.name = text,
                 "equal" => {
                     let list = serde_json::from_str::<Vec<Operand>>(&text).ok();
-                    find.equal = Some(list.unwrap_or_else(|| vec![Operand::in_url(text)]));
+                    find.equal = Some(list.unwrap_or_else(|| vec![Operand::from_url(text)]));
                 }
-                "from" => find.from = Some(Operand::in_url(text)),
-                "above" => find.above = Some(Operand::in_url(text)),
-                "to" => find.to = Some(Operand::in_url(text)),
-                "below" => find.below = Some(Operand::in_url(text)),
+                "from" => find.from = Some(Operand::from_url(text)),
+                "above" => find.above = Some(Operand::from_url(text)),
+                "to" => find.to = Some(Operand::from_url(text)),
+                "below" => find.below = Some(Operand::from_url(text)),
                 "prefix" => find.prefix = Some(text),
                 "reverse" => {
                     find.reverse = Some(text.parse().map_err(|_| "`reverse` is true or false")?)

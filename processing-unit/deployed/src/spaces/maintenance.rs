@@ -9,7 +9,9 @@ use super::definition::Space;
 use super::entry::Reason;
 use super::filter::{MAX_BYTE, prefix_range};
 use super::record::{Header, NEVER, Record};
-use super::table::{BYTES_PER_FUEL, CHANGE_FUEL, Coverage, IndexTree, Mutation, Table, Work};
+use super::table::{
+    BYTES_PER_FUEL, CHANGE_FUEL, IndexCoverage, IndexTree, Mutation, StepContext, Table,
+};
 use super::tree::Predicate;
 
 /// A slice ends once it has used this much fuel, which pays for about 90 small entries.
@@ -33,7 +35,7 @@ impl Table {
             self.indexes.push(
                 match earlier.iter().position(|old| old.coverage.index == *index) {
                     Some(at) => earlier.remove(at),
-                    None => IndexTree::new(Coverage {
+                    None => IndexTree::new(IndexCoverage {
                         index: index.clone(),
                         end: if self.len == 0 {
                             vec![MAX_BYTE]
@@ -74,7 +76,7 @@ impl Table {
     }
 
     /// Ends lapsed leases and removes expired entries, for one slice of fuel. In a dropped space, every entry is removed.
-    pub(crate) fn expire(&mut self, work: &mut Work<'_>) {
+    pub(crate) fn expire(&mut self, work: &mut StepContext<'_>) {
         let now = work.clock.now;
         let (predicate, reason) = match self.settings.is_dropped {
             true => (Predicate::All, Reason::Dropped),
@@ -104,7 +106,7 @@ impl Table {
     }
 
     /// Removes expired entries until `len` remain. Writers are faster than [`Self::expire`], and would otherwise fill the space.
-    pub(super) fn reclaim(&mut self, work: &mut Work<'_>, len: u64) {
+    pub(super) fn reclaim(&mut self, work: &mut StepContext<'_>, len: u64) {
         let now = work.clock.now;
         while self.len > len && self.keys.first_expiry().is_some_and(|at| at <= now) {
             let Some(record) = self.first(Predicate::Expired(now)) else {
@@ -127,7 +129,7 @@ impl Table {
     }
 
     /// Fills a slice of a new index, or empties one of a removed index.
-    pub(crate) fn reindex(&mut self, work: &mut Work<'_>) {
+    pub(crate) fn reindex(&mut self, work: &mut StepContext<'_>) {
         let Some(at) = self.unfinished_index() else {
             return;
         };

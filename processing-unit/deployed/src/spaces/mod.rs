@@ -35,4 +35,4 @@ pub use filter::{Condition, Filter, Page, PageRow, Plan};
 pub use messages::*;
 pub(crate) use partition::{Spaces, SpacesView};
 pub use rejection::{Code, Rejection};
-pub(crate) use table::{Table, Work};
+pub(crate) use table::{StepContext, Table};

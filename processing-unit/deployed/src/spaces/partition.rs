@@ -12,11 +12,11 @@ use super::definition::Space;
 use super::entry::Entry;
 use super::heap::Heap;
 use super::record::Record;
-use super::table::{Clock, Coverage, Settings, SlotRecords, Table};
+use super::table::{Clock, IndexCoverage, Settings, SlotRecords, Table};
 use crate::limits::ID_BYTES_MAX;
 
 /// The partition-wide state, which a snapshot stores in the home slot.
-type HomeState = (Clock, Vec<(String, Settings, Vec<Coverage>)>);
+type HomeState = (Clock, Vec<(String, Settings, Vec<IndexCoverage>)>);
 /// A slot's part of a snapshot, with the records of each space.
 type SlotSnapshot<'a, H> = (Option<H>, Vec<(&'a str, Vec<Record<'a>>)>);
 

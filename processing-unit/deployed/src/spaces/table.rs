@@ -47,7 +47,7 @@ impl Clock {
 }
 
 /// The context in which a command or a background step is applied. `fuel` accumulates its cost.
-pub(crate) struct Work<'a> {
+pub(crate) struct StepContext<'a> {
     pub(crate) clock: &'a mut Clock,
     pub(crate) is_memory_full: bool,
     pub(crate) emit: &'a mut dyn FnMut(EntryChange),
@@ -60,7 +60,7 @@ pub(super) struct SlotRecords {
     pub(super) bytes: u64,
 }
 
-/// Snapshots store this type and [`Coverage`] by field position.
+/// Snapshots store this type and [`IndexCoverage`] by field position.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Settings {
     pub(super) is_dropped: bool,
@@ -71,7 +71,7 @@ pub(super) struct Settings {
 
 /// An index holds the records whose keys lie below `end`. `end` rises during the backfill, and falls after removal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Coverage {
+pub(super) struct IndexCoverage {
     pub(super) index: Index,
     pub(super) end: Vec<u8>,
     pub(super) is_declared: bool,
@@ -79,7 +79,7 @@ pub(super) struct Coverage {
 
 #[derive(Debug)]
 pub(super) struct IndexTree {
-    pub(super) coverage: Coverage,
+    pub(super) coverage: IndexCoverage,
     pub(super) tree: Tree<Indexed>,
     pub(super) entries: u64,
     /// The records that are older than the index, and whose first field it cannot hold.
@@ -88,7 +88,7 @@ pub(super) struct IndexTree {
 }
 
 impl IndexTree {
-    pub(super) fn new(coverage: Coverage) -> Self {
+    pub(super) fn new(coverage: IndexCoverage) -> Self {
         Self {
             coverage,
             tree: Tree::default(),
@@ -282,7 +282,7 @@ impl Table {
     }
 
     /// Applies a mutation, and emits its change event.
-    pub(super) fn commit(&mut self, work: &mut Work<'_>, mutation: Mutation) {
+    pub(super) fn commit(&mut self, work: &mut StepContext<'_>, mutation: Mutation) {
         let (handle, new) = (self.find(mutation.id), mutation.result());
         let old = handle.map(|handle| self.heap.get(handle));
         let bytes = new.or(old).map_or(0, Record::size);
@@ -324,7 +324,7 @@ impl Table {
     }
 
     /// Builds an index from a snapshot, whose slots come in any order.
-    pub(super) fn restore_index(&mut self, coverage: Coverage) {
+    pub(super) fn restore_index(&mut self, coverage: IndexCoverage) {
         let mut index = IndexTree::new(coverage);
         for handle in self.handles() {
             if index.covers(self.heap.get(handle)) {

@@ -10,7 +10,7 @@ use super::messages::{Action, Caller, Command, Done, Edit, Operation, Reply, Tak
 use super::reads::admit;
 use super::record::{Header, NEVER, Record};
 use super::rejection::{Code, Rejection};
-use super::table::{BYTES_PER_FUEL, Mutation, Table, Work};
+use super::table::{BYTES_PER_FUEL, Mutation, StepContext, Table};
 use super::values::{incremented, patched};
 use crate::json::Json;
 use crate::limits::{BATCH_BYTES_MAX, CALL_FUEL_MAX, GROUP_BYTES_MAX, VALUE_BYTES_MAX};
@@ -20,7 +20,7 @@ impl Table {
     /// `bytes_max` limits the space's logical size in this partition.
     pub(crate) fn apply(
         &mut self,
-        work: &mut Work<'_>,
+        work: &mut StepContext<'_>,
         space: &Space,
         command: &Command,
         bytes_max: u64,
@@ -60,7 +60,7 @@ struct Transaction<'a, 'b> {
     table: &'a Table,
     space: &'a Space,
     caller: &'a Caller,
-    work: &'a mut Work<'b>,
+    work: &'a mut StepContext<'b>,
     mutations: Vec<Mutation>,
     /// The logical size of the records that the operations replace, and of those that they write.
     sizes: (u64, u64),

@@ -90,12 +90,12 @@ impl Unit {
             step(at, receiver, StepKind::WaitingMessage(attempt))
         });
         let (sweep_at, deleted) = (
-            self.maintenance.sweep_share.paced_at(),
+            self.maintenance.sweep_share.next_step_at(),
             summary.deleted.first(),
         );
         let free = deleted.and_then(|key| {
             step(
-                self.maintenance.freeing_share.paced_at(),
+                self.maintenance.freeing_share.next_step_at(),
                 home,
                 StepKind::Free(*key),
             )
@@ -151,7 +151,7 @@ impl Unit {
             let due = due.filter(|_| !suspended.contains(&home));
             [
                 due.map(|at| Step {
-                    at: at.max(pace.paced_at()),
+                    at: at.max(pace.next_step_at()),
                     entity: home,
                     action,
                 }),

@@ -25,7 +25,7 @@ use crate::limits::{
 };
 use crate::messages::{UnitMessage, Webhook};
 use crate::names::{Address, webhook_receiver};
-use crate::requests::{ServiceRequest, Terms};
+use crate::requests::{RequestHeader, ServiceRequest};
 
 /// A task's logical size beyond its input: its addresses, its error and the nodes of the maps.
 const TASK_OVERHEAD_BYTES: u64 = 768;
@@ -44,7 +44,7 @@ pub(super) enum Payload {
     Message(Received),
     Webhook(Arc<Webhook>),
     /// Never becomes a failed task: its sender gets the error as the response.
-    Request(Received, Terms),
+    Request(Received, RequestHeader),
     Reply(Arc<ReplyTask>),
     /// A request whose attempts have ended without a usable answer.
     Service(Arc<ServiceRequest>),

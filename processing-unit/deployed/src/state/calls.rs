@@ -69,7 +69,7 @@ pub(super) fn check_address_grouping(to: &Address, is_grouped: bool) -> Result<(
 impl Handler {
     /// Finds a task's handler, and checks the caller's roles.
     pub(super) fn find(versions: &Versions, task: &Task<'_>) -> Result<Self, Outcome> {
-        versions.refuse_space().map_err(Outcome::Unknown)?;
+        versions.require_module().map_err(Outcome::Unknown)?;
         let (version, release) = versions
             .active()
             .ok_or_else(|| unknown_unit(&task.to.unit))?;
@@ -176,7 +176,7 @@ impl UnitContext<'_> {
             Ok(member) => {
                 let inputs = Inputs {
                     now: at,
-                    entropy: self.entry.draw(),
+                    entropy: self.entry.next_random(),
                     ..std::mem::take(&mut task.inputs)
                 };
                 let scope = scope(&self.unit.versions, self.entities, task.to);
@@ -216,7 +216,10 @@ impl UnitContext<'_> {
         let Some(shape) = self.unit.versions.pending_shape(&draft) else {
             return Ok(Member::new(entity, draft));
         };
-        let (seed, mut cost) = ((self.entry.now(), self.entry.draw()), Cost::default());
+        let (seed, mut cost) = (
+            (self.entry.now(), self.entry.next_random()),
+            Cost::default(),
+        );
         let migrated = self.unit.versions.migrate(draft, shape, seed, &mut cost);
         *fuel += cost.fuel;
         self.log_migration(address, &cost.logs);

@@ -19,7 +19,7 @@ use crate::limits::CHAIN_MAX;
 use crate::messages::{
     Notice, NoticeBody, Outcome, Resolution, UnitMessage, Webhook, WebhookResult,
 };
-use crate::requests::{KEY_EXPIRED, RETRY_PERIOD_MS, Response, ServiceRequest, Terms};
+use crate::requests::{KEY_EXPIRED, RETRY_PERIOD_MS, RequestHeader, Response, ServiceRequest};
 use crate::runtime::Inputs;
 
 /// Below `LEVEL_FAULT_ISOLATION`: after this many pauses in which the message quota has stayed full, messages that need it count as failed.
@@ -57,7 +57,12 @@ impl UnitContext<'_> {
             || (self.unit.epoch > 0 && self.unit.versions.active().is_none())
     }
 
-    pub(super) fn receive_request(&mut self, epoch: u64, message: Arc<UnitMessage>, terms: Terms) {
+    pub(super) fn receive_request(
+        &mut self,
+        epoch: u64,
+        message: Arc<UnitMessage>,
+        header: RequestHeader,
+    ) {
         if self.is_removed(epoch) {
             return;
         }
@@ -71,7 +76,7 @@ impl UnitContext<'_> {
         {
             self.divert_inbox(Some(to));
         }
-        let task = self.admit_payload(Payload::Request(received.clone(), terms), &received);
+        let task = self.admit_payload(Payload::Request(received.clone(), header), &received);
         self.unit
             .backlog
             .wait(received.channel(), task, self.entry.now());
@@ -247,7 +252,7 @@ impl UnitContext<'_> {
     pub(super) fn handle_waiting(&mut self, attempt: Attempt) -> Option<u64> {
         let (task, now) = (self.unit.backlog.begin(attempt)?, self.entry.now());
         let (outcome, fuel) = match &task.payload {
-            Payload::Request(_, terms) if terms.deadline < now => {
+            Payload::Request(_, header) if header.deadline < now => {
                 (Outcome::Unknown(EXPIRED.to_owned()), 0)
             }
             Payload::Message(received) | Payload::Request(received, _)
@@ -264,20 +269,20 @@ impl UnitContext<'_> {
         self.unit.backlog.inbox_credit = fuel;
         if let Outcome::Busy(reason) = &outcome {
             let mut at = self.retry_at(reason, fuel);
-            if let Payload::Request(_, terms) = &task.payload {
-                at = at.min(terms.deadline + 1);
+            if let Payload::Request(_, header) = &task.payload {
+                at = at.min(header.deadline + 1);
             }
             self.unit.backlog.postpone(attempt, at);
             return Some(fuel);
         }
         self.unit.backlog.advance(attempt.2, task.number, now);
-        if let Payload::Request(received, terms) = &task.payload {
+        if let Payload::Request(received, header) = &task.payload {
             let response = match outcome {
                 Outcome::Done(output) => Response::Ok(output),
                 Outcome::Rejected { code, message } => Response::Rejected { code, message },
                 _ => Response::NotDone(outcome.error_text()),
             };
-            self.notify_sender(received, NoticeBody::Answer(terms.id, response));
+            self.notify_sender(received, NoticeBody::Answer(header.id, response));
             self.release(&task);
             return Some(fuel);
         }

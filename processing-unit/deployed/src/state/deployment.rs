@@ -50,7 +50,8 @@ struct Pending {
     epoch: u64,
     action: Action,
     by: Uuid,
-    homes: Vec<Uuid>,
+    #[serde(rename = "homes")]
+    home_keys: Vec<Uuid>,
     /// The number of partitions, from the first, that have staged the change.
     staged: usize,
     activated: BTreeSet<Uuid>,
@@ -59,10 +60,10 @@ struct Pending {
 impl Pending {
     /// The partitions that have not acknowledged the current step.
     fn waits_for(&self) -> Vec<usize> {
-        match self.staged < self.homes.len() {
+        match self.staged < self.home_keys.len() {
             true => vec![self.staged],
-            false => (0..self.homes.len())
-                .filter(|at| !self.activated.contains(&self.homes[*at]))
+            false => (0..self.home_keys.len())
+                .filter(|at| !self.activated.contains(&self.home_keys[*at]))
                 .collect(),
         }
     }
@@ -93,7 +94,7 @@ impl Coordination {
                 Action::Deploy(release) => Some(release.digest.clone()),
                 Action::Rollback | Action::Remove | Action::Limit(_) => None,
             },
-            partitions: pending.homes.len() as u32,
+            partitions: pending.home_keys.len() as u32,
             staged: pending.staged as u32,
             activated: pending.activated.len() as u32,
             waits_for: pending
@@ -146,20 +147,20 @@ impl Units {
         }
         let ChangeRequest {
             unit: name,
-            homes,
+            home_keys,
             action,
             by,
             ..
         } = request;
         self.registry.last_epoch += 1;
         let epoch = self.registry.last_epoch;
-        let unit = self.add_unit(homes[0], (&name, epoch));
+        let unit = self.add_unit(home_keys[0], (&name, epoch));
         let activated = BTreeSet::new();
         unit.coordination.get_or_insert_default().pending = Some(Pending {
             epoch,
             action,
             by,
-            homes,
+            home_keys,
             staged: 0,
             activated,
         });
@@ -190,7 +191,7 @@ impl Units {
             ));
         }
         match (&request.action, unit) {
-            _ if request.homes.is_empty() => Err("the request names no partitions".to_owned()),
+            _ if request.home_keys.is_empty() => Err("the request names no partitions".to_owned()),
             (Action::Deploy(release), _) if release.interface.name != *name => Err(format!(
                 "the module is the unit `{}`",
                 release.interface.name
@@ -333,11 +334,11 @@ impl UnitContext<'_> {
             return;
         };
         for partition in pending.waits_for() {
-            let body = match pending.staged < pending.homes.len() {
+            let body = match pending.staged < pending.home_keys.len() {
                 true => NoticeBody::Stage(pending.action.clone()),
                 false => NoticeBody::Activate,
             };
-            let route = (pending.homes[0], pending.homes[partition]);
+            let route = (pending.home_keys[0], pending.home_keys[partition]);
             send(self.entry, route, (self.name, pending.epoch), body);
         }
     }
@@ -349,7 +350,7 @@ impl UnitContext<'_> {
             .as_mut()
             .and_then(|coordination| coordination.pending.as_mut())
             && pending.epoch == epoch
-            && pending.homes.get(pending.staged) == Some(&from)
+            && pending.home_keys.get(pending.staged) == Some(&from)
         {
             pending.staged += 1;
             self.send_current_step();
@@ -413,13 +414,16 @@ impl UnitContext<'_> {
             .filter(|pending| pending.epoch == epoch)?;
         pending.activated.insert(from);
         let Pending {
-            action, by, homes, ..
+            action,
+            by,
+            home_keys,
+            ..
         } = coordination
             .pending
             .take_if(|pending| pending.waits_for().is_empty())?;
         let active = self.unit.versions.active();
         let deployment = Deployment {
-            home: homes[0],
+            home: home_keys[0],
             unit: self.name.to_owned(),
             version: active.map(|(version, _)| version),
             action: action.name().to_owned(),

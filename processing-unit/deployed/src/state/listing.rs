@@ -7,7 +7,7 @@ use std::sync::Arc;
 use grid_core::{Slot, SlotMap, Timestamp};
 
 use super::entities::{Entities, SlotEntities};
-use super::summary::shared_entry;
+use super::summary::index_entry;
 use super::versions::{Versions, unknown_unit};
 use crate::find::{Find, Found, FoundRow};
 use crate::json::Json;
@@ -42,7 +42,7 @@ impl CapturedPage {
         entities: &Entities,
         find: &Find,
     ) -> Result<Self, Outcome> {
-        versions.refuse_space().map_err(Outcome::Unknown)?;
+        versions.require_module().map_err(Outcome::Unknown)?;
         let (_, release) = versions.active().ok_or_else(|| unknown_unit(&find.unit))?;
         let (_, declared) = release
             .interface
@@ -59,10 +59,10 @@ impl CapturedPage {
         }
         let number = index.number.to_be_bytes();
         let [start, end] = [bounds.start, bounds.end].map(|bound| [&number, &bound[..]].concat());
-        let mut entries = cell::directed(
+        let mut entries = cell::in_direction(
             summary
-                .shared
-                .range(shared_entry(&start)..shared_entry(&end)),
+                .type_indexes
+                .range(index_entry(&start)..index_entry(&end)),
             find.range.reverse,
         );
         let count = find.range.limit as usize
@@ -113,7 +113,7 @@ impl CapturedPage {
             .live
             .get(&address.key)?;
         entity.get(Cell::entry(self.index.prefix(), sort_key, key).key())?;
-        // No handler runs, so the type's position is unused and passed as 0. A read has no entropy either.
+        // Both zeros are placeholders: only handlers need the entity type's number in the manifest, and a read has no random seed.
         let value = self
             .versions
             .open((0, address), Some(entity), (now, 0), cost)

@@ -63,7 +63,7 @@ pub trait Entry {
     /// Whether work that adds data must be rejected or wait.
     fn is_memory_full(&self) -> bool;
     /// The entry's next random number.
-    fn draw(&mut self) -> u128;
+    fn next_random(&mut self) -> u128;
     /// Reports fuel to the entry's work budget.
     fn spend(&mut self, fuel: u64);
     /// Emits a change event.

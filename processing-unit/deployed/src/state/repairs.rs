@@ -158,7 +158,7 @@ impl UnitContext<'_> {
 
     /// Changes stored values without running a handler, so it also works on an entity that the module cannot read.
     pub(super) fn edit(&mut self, to: &Address, edit: Edit, by: Uuid) -> Result<(), String> {
-        self.unit.versions.refuse_space()?;
+        self.unit.versions.require_module()?;
         let by = ("by", Json::text(&by.to_string()));
         let Edit::Write {
             key,

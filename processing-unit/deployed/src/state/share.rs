@@ -50,7 +50,7 @@ impl Share {
     }
 
     /// The time of a sweep's next step. A sweep gets no burst, which would delay the partition's requests.
-    pub(super) const fn paced_at(self) -> Timestamp {
+    pub(super) const fn next_step_at(self) -> Timestamp {
         Timestamp::from_millis(self.paid_until_us / 1_000 / SWEEP_PERIOD_MS * SWEEP_PERIOD_MS)
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{Entry, UnitContext, Units};
 use crate::limits::LONG_COMMAND_FUEL;
 use crate::messages::Change;
-use crate::spaces::{Answer, Code, Command, Query, Rejection, Reply, Table, Work};
+use crate::spaces::{Answer, Code, Command, Query, Rejection, Reply, StepContext, Table};
 
 fn unknown_space(name: &str) -> Rejection {
     Code::UnknownSpace.with(format!(
@@ -61,10 +61,10 @@ impl UnitContext<'_> {
     /// Runs `task` on the unit's space. Returns its result and its fuel.
     pub(super) fn with_table<T>(
         &mut self,
-        task: impl FnOnce(&mut Table, &mut Work<'_>) -> T,
+        task: impl FnOnce(&mut Table, &mut StepContext<'_>) -> T,
     ) -> Option<(T, u64)> {
         let (table, clock) = self.spaces.open(self.name, self.entry.now())?;
-        let mut work = Work {
+        let mut work = StepContext {
             clock,
             is_memory_full: self.entry.is_memory_full(),
             emit: &mut |change| self.entry.emit(Change::Space(change)),

@@ -2,7 +2,7 @@
 //!
 //! A *shape* is a schema of stored state, identified by the unit version that introduced it. An entity's *generation* is the
 //! version of its type's set of indexes up to which it is backfilled. *Remains* are the data of a deleted entity that is not
-//! freed yet. A *shared* index spans all entities of a type.
+//! freed yet.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -39,9 +39,9 @@ pub(super) struct UpgradeStage {
 }
 
 /// An entry of an index over all entities, preceded by its [`abbreviated_key`].
-type SharedEntry = (u128, Box<[u8]>);
+type TypeIndexEntry = (u128, Box<[u8]>);
 
-pub(super) fn shared_entry(bytes: &[u8]) -> SharedEntry {
+pub(super) fn index_entry(bytes: &[u8]) -> TypeIndexEntry {
     (abbreviated_key(bytes), bytes.into())
 }
 
@@ -66,10 +66,10 @@ pub(super) struct UnitSummary {
     stages: BTreeMap<UpgradeStage, u64>,
     /// The number of rows whose shape is not their entity's.
     pub(super) unconverted: u64,
-    /// By index number: the entries (`false`) and the skipped rows (`true`). Includes those of remains, as does `shared`.
+    /// By index number: the entries (`false`) and the skipped rows (`true`). Includes those of remains, as does `type_indexes`.
     pub(super) entries: BTreeMap<(u32, bool), u64>,
     /// The indexes over all entities of a type. Each [entry](crate::ordering) follows the number of its index.
-    pub(super) shared: BTreeSet<SharedEntry>,
+    pub(super) type_indexes: BTreeSet<TypeIndexEntry>,
     /// The keys of deleted entities that have remains.
     pub(super) deleted: BTreeSet<Uuid>,
     pub(super) deleted_rows: u64,
@@ -120,7 +120,7 @@ impl UnitSummary {
             .any(|stage| stage.entity == entity && stage.generation < number)
     }
 
-    /// Updates `entries` and `shared` from the added and removed cells of the entity `id`.
+    /// Updates `entries` and `type_indexes` from the added and removed cells of the entity `id`.
     pub(super) fn track_entries<'a>(
         &mut self,
         id: &str,
@@ -136,16 +136,16 @@ impl UnitSummary {
             if entry.scope != SHARED {
                 continue;
             }
-            let mut shared = Vec::with_capacity(128);
-            shared.extend(entry.number.to_be_bytes());
-            shared.extend_from_slice(entry.sort_key);
+            let mut encoded = Vec::with_capacity(128);
+            encoded.extend(entry.number.to_be_bytes());
+            encoded.extend_from_slice(entry.sort_key);
             match entry.sort_key {
-                [] => shared.extend_from_slice(id.as_bytes()),
-                _ => push_owner(&mut shared, id, entry.row_key),
+                [] => encoded.extend_from_slice(id.as_bytes()),
+                _ => push_owner(&mut encoded, id, entry.row_key),
             }
             match exists {
-                true => self.shared.insert(shared_entry(&shared)),
-                false => self.shared.remove(&shared_entry(&shared)),
+                true => self.type_indexes.insert(index_entry(&encoded)),
+                false => self.type_indexes.remove(&index_entry(&encoded)),
             };
         }
     }

@@ -92,7 +92,7 @@ impl Versions {
     }
 
     /// Fails if the unit is a space, which has no handlers and no entities.
-    pub(super) fn refuse_space(&self) -> Result<(), String> {
+    pub(super) fn require_module(&self) -> Result<(), String> {
         self.space().map_or(Ok(()), |space| {
             Err(format!(
                 "`{}` is a space: use `grid space`, or the calls of spaces",

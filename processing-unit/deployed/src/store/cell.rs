@@ -70,7 +70,7 @@ pub(crate) fn empty_if_inverted(range: KeyRange<'_>) -> KeyRange<'_> {
 }
 
 /// Walks from the last item to the first if `reverse` is set.
-pub(crate) fn directed<I: DoubleEndedIterator>(
+pub(crate) fn in_direction<I: DoubleEndedIterator>(
     mut items: I,
     reverse: bool,
 ) -> impl Iterator<Item = I::Item> {

@@ -171,8 +171,8 @@ impl Draft {
             .changes
             .range::<[u8], _>(cell::empty_if_inverted(range));
         merge(
-            cell::directed(stored.into_iter().flatten(), reverse),
-            cell::directed(changes, reverse),
+            cell::in_direction(stored.into_iter().flatten(), reverse),
+            cell::in_direction(changes, reverse),
             reverse,
         )
     }

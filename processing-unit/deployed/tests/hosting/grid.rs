@@ -46,7 +46,7 @@ impl Entry for FakeEntry {
         self.is_memory_full
     }
 
-    fn draw(&mut self) -> u128 {
+    fn next_random(&mut self) -> u128 {
         self.random_counter += 1;
         self.random_counter
     }
@@ -82,7 +82,7 @@ impl Entry for FakeEntry {
 
 pub(crate) struct Grid {
     layout: SlotLayout,
-    homes: Vec<Uuid>,
+    home_keys: Vec<Uuid>,
     partitions: Vec<[Units; 2]>,
     relay: VecDeque<(Uuid, Uuid, Notice)>,
     random_counter: u128,
@@ -157,7 +157,7 @@ impl Grid {
         let layout = SlotLayout::new(3).unwrap();
         Self {
             layout,
-            homes: home_keys(layout),
+            home_keys: home_keys(layout),
             partitions: layout.iter().map(|_| Default::default()).collect(),
             relay: VecDeque::new(),
             random_counter: 0,
@@ -272,7 +272,7 @@ impl Grid {
     /// Runs the earliest background step. Returns false if there is none until `end`.
     pub(crate) fn step_until(&mut self, end: Timestamp) -> bool {
         while self.deliver_one() {}
-        let deadlines = self.partitions.iter().zip(&self.homes);
+        let deadlines = self.partitions.iter().zip(&self.home_keys);
         let next = deadlines
             .filter_map(|([units, _], home)| Some((units.next_deadline()?, *home)))
             .min();
@@ -306,10 +306,10 @@ impl Grid {
             self.grouped
                 .extend(grouped.map(|entity| format!("{unit}/{}/", entity.name)));
         }
-        let (unit, homes) = (unit.to_owned(), self.homes.clone());
+        let (unit, home_keys) = (unit.to_owned(), self.home_keys.clone());
         match self.send(&Command::Change(Box::new(ChangeRequest {
             unit,
-            homes,
+            home_keys,
             expected_epoch,
             action,
             by: USER,
@@ -361,7 +361,7 @@ impl Grid {
     }
 
     pub(crate) fn resolve_failed(&mut self, unit: &str, discard: bool) {
-        for home in self.homes.clone() {
+        for home in self.home_keys.clone() {
             self.send(&Command::Failed {
                 home,
                 unit: unit.to_owned(),
@@ -405,7 +405,7 @@ impl Grid {
         let pages = self
             .partitions
             .iter()
-            .zip(&self.homes)
+            .zip(&self.home_keys)
             .map(|([units, twin], home)| {
                 let query = Query::Find {
                     home: *home,
@@ -443,7 +443,7 @@ impl Grid {
 
     pub(crate) fn describe(&self, unit: &str) -> Option<Description> {
         match self.run_query(&Query::Describe {
-            home: self.homes[0],
+            home: self.home_keys[0],
             unit: unit.to_owned(),
         }) {
             Answer::Describe(found) => found.map(|found| *found),
@@ -454,7 +454,7 @@ impl Grid {
     /// Summed over all units and partitions.
     pub(crate) fn status(&self) -> UnitStatus {
         let mut total = UnitStatus::default();
-        for home in &self.homes {
+        for home in &self.home_keys {
             let Answer::Status(all) = self.run_query(&Query::Status { home: *home }) else {
                 unreachable!()
             };
@@ -481,7 +481,7 @@ impl Grid {
     }
 
     pub(crate) fn errors(&self, unit: &str) -> Vec<String> {
-        let lines = self.homes.iter().flat_map(|home| {
+        let lines = self.home_keys.iter().flat_map(|home| {
             match self.run_query(&Query::Logs {
                 home: *home,
                 unit: unit.to_owned(),

@@ -172,7 +172,7 @@ impl<'a> Driver<'a> {
             return self.run_helper_step(name, body).await;
         }
         let call = app_api::CALLS.named(name).expect(name);
-        let mut fields = call.address.iter();
+        let mut fields = call.path_params.iter();
         let parts = call.path.split('/').map(|part| {
             match part.starts_with('{').then(|| fields.next()).flatten() {
                 Some(field) => {

@@ -28,7 +28,7 @@ pub(super) trait Workload {
 pub(super) struct Operator {
     unit: &'static str,
     layout: SlotLayout,
-    homes: Vec<Uuid>,
+    home_keys: Vec<Uuid>,
     /// The operator's changes, each with its earliest time in ms. The index is the epoch that the change follows.
     changes: [(u64, Action); 3],
     /// The epoch that the last requested change follows, and the time of the request.
@@ -94,14 +94,14 @@ impl Operator {
         Self {
             unit,
             layout,
-            homes: units::home_keys(layout),
+            home_keys: units::home_keys(layout),
             changes,
             requested: None,
         }
     }
 
     fn describe(&self, history: &History) -> Option<Box<Description>> {
-        let home = self.homes[0];
+        let home = self.home_keys[0];
         let coordinator = history.get(self.layout.partition_of(home))?;
         let unit = self.unit.to_owned();
         match coordinator.query_units(&units::Query::Describe { home, unit }) {
@@ -124,7 +124,7 @@ impl Operator {
         self.requested = Some((epoch, now_ms));
         let change = units::Command::Change(Box::new(ChangeRequest {
             unit: self.unit.to_owned(),
-            homes: self.homes.clone(),
+            home_keys: self.home_keys.clone(),
             expected_epoch: epoch,
             action: action.clone(),
             by: HOST.0,

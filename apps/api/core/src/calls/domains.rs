@@ -119,7 +119,7 @@ pub fn refused(rejection: domains::Rejection) -> Failure {
         let detail = serde_json::to_value(Untagged(&rejection)).ok();
         failure.detail = detail
             .filter(|detail| *detail != serde_json::json!({}))
-            .map(Detail::OfDomain);
+            .map(Detail::DomainFields);
     }
     failure
 }

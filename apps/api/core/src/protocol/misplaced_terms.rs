@@ -34,19 +34,19 @@ fn is_known_field(name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use gateway::protocol::unknown_fields::Purpose;
+    use gateway::protocol::unknown_fields::Strictness;
     use schemars::JsonSchema;
     use serde::de::DeserializeOwned;
 
     use super::*;
 
-    fn read<T>(json: &[u8], purpose: Purpose) -> Result<(T, Vec<String>), String>
+    fn read<T>(json: &[u8], strictness: Strictness) -> Result<(T, Vec<String>), String>
     where
         T: DeserializeOwned + JsonSchema,
     {
         gateway::protocol::unknown_fields::read(
             str::from_utf8(json).expect("text"),
-            purpose,
+            strictness,
             &|_| false,
         )
     }
@@ -56,7 +56,7 @@ mod tests {
 
     fn auction(rest: &str) -> Result<Vec<String>, String> {
         let json = format!("{{{AUCTION},{rest}}}");
-        read::<AuctionBody>(json.as_bytes(), Purpose::Create(misplaced_term))
+        read::<AuctionBody>(json.as_bytes(), Strictness::TyposAnd(misplaced_term))
             .map(|(_, ignored)| ignored)
     }
 
@@ -78,7 +78,7 @@ mod tests {
             assert!(refused.contains(meant), "{refused}");
         }
         let hold = br#"{"quantity":2,"section_name":"A"}"#;
-        assert!(read::<HoldBody>(hold, Purpose::Act).is_err());
+        assert!(read::<HoldBody>(hold, Strictness::Typos).is_err());
     }
 
     #[test]
@@ -98,12 +98,12 @@ mod tests {
         let event = br#"{"name":"A","starts_at":"","on_sale_at":"","currency":"EUR","max_seats_per_buyer":1,
             "sections":[{"name":"A","price":1,"rows":[{"name":"1","seats":1,"colour":1},{"name":"2","seats":["a"],"colour":2}]}]}"#;
         let (_, ignored) =
-            read::<EventBody>(event, Purpose::Create(misplaced_term)).expect("right");
+            read::<EventBody>(event, Strictness::TyposAnd(misplaced_term)).expect("right");
         assert_eq!(ignored, ["sections[].rows[].colour"]);
         let long = auction(&format!(r#""{}":1"#, "é".repeat(9_000))).expect("long");
         assert_eq!(long, ["é".repeat(32)]);
         let bid = br#"{"amount":"1.00","seats":1}"#;
-        let (_, ignored) = read::<BidBody>(bid, Purpose::Act).expect("right");
+        let (_, ignored) = read::<BidBody>(bid, Strictness::Typos).expect("right");
         assert_eq!(ignored, ["seats"]);
     }
 }

@@ -34,7 +34,7 @@ pub(crate) fn box_office_rejection(rejection: box_office::Rejection) -> Failure 
         Rejection::HoldExpired => (codes::HOLD_EXPIRED, None),
         Rejection::Invalid(_) => (ErrorCode::BadRequest, None),
         Rejection::OffSale { off_sale_at } => {
-            let detail = Detail::OfDomain(json!({ "off_sale_at": time(off_sale_at) }));
+            let detail = Detail::DomainFields(json!({ "off_sale_at": time(off_sale_at) }));
             (codes::ON_SALE_CLOSED, Some(detail))
         }
         Rejection::PriceChanged { total } => {
@@ -66,7 +66,7 @@ pub(crate) fn box_office_rejection(rejection: box_office::Rejection) -> Failure 
 }
 
 fn rejected(code: &'static str, text: String, detail: Value) -> Failure {
-    Failure::refused(code, text).with(Detail::OfDomain(detail))
+    Failure::refused(code, text).with(Detail::DomainFields(detail))
 }
 
 #[cfg(test)]

@@ -84,8 +84,8 @@ pub(super) fn ring_event(change: &Change, at: EventContext) -> Option<RingEvent>
                 )?))
             };
             Some(RingEvent {
-                shared: delivery(false)?,
-                own: events::owner(change).map(|owner| (owner, delivery(true))),
+                public: delivery(false)?,
+                private: events::owner(change).map(|owner| (owner, delivery(true))),
                 update: PriceUpdate::of(change, currency, at_ms).map(|price| Arc::new(price) as _),
             })
         }
@@ -93,8 +93,8 @@ pub(super) fn ring_event(change: &Change, at: EventContext) -> Option<RingEvent>
             let (kind, data) = (domain_change.kind(), Untagged(domain_change));
             let json = message::topic(kind.name, topic, &data, Some(cursor), Some(at_ms));
             Some(RingEvent {
-                shared: delivery(&json),
-                own: match kind.audience {
+                public: delivery(&json),
+                private: match kind.audience {
                     Audience::Staff { but, .. } => but.map(|user| (user, None)),
                     Audience::Log | Audience::Person(_) | Audience::Everybody { .. } => None,
                 },

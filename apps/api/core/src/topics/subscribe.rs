@@ -17,10 +17,12 @@ use gateway::protocol::message;
 use gateway::protocol::pace::Pace;
 use gateway::protocol::topic::{IdField, Topic};
 use gateway::topics::codec::EventCodec;
-use gateway::topics::resume::{ClientCursor, Missed, ReplayError, SubscriptionStart, replay};
+use gateway::topics::resume::{
+    ClientCursor, MissedMessages, ReplayError, SubscriptionStart, replay,
+};
 use gateway::topics::source::TopicSource;
 use gateway::topics::subscribe::{REPLAY_EVENTS_MAX, Resumed};
-use gateway::topics::{Hub, Opening, Subscriber};
+use gateway::topics::{Hub, InitialMessages, Subscriber};
 use gateway::{ErrorCode, Failure, Pending};
 use grid::Read;
 use grid_core::erased::Batch;
@@ -61,7 +63,7 @@ impl TopicSource for AppTopics {
         subscriber: &'a Subscriber,
         topic: Topic,
         start: SubscriptionStart,
-    ) -> Pending<'a, Opening> {
+    ) -> Pending<'a, InitialMessages> {
         Box::pin(async move {
             let opening = match topic {
                 Topic::ByField(IdField::AuctionId, id) => {
@@ -111,7 +113,7 @@ impl AppTopics {
         subscriber: &Subscriber,
         (topic, kind): (Topic, &str),
         start: SubscriptionStart,
-    ) -> Result<Opening, Failure> {
+    ) -> Result<InitialMessages, Failure> {
         let declared = table::find(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
         let by = subscriber.outlet.viewer();
         let registered = hub.registry_of(topic.id()).register(
@@ -143,7 +145,7 @@ impl AppTopics {
             Resumed::NeedsSnapshot(messages) => messages,
         };
         messages.push(message::snapshot(head, &data, position, now().as_millis()));
-        Ok(Opening {
+        Ok(InitialMessages {
             messages,
             live_after: position,
         })
@@ -155,7 +157,7 @@ impl AppTopics {
         subscriber: &Subscriber,
         id: Uuid,
         start: SubscriptionStart,
-    ) -> Result<Opening, Failure> {
+    ) -> Result<InitialMessages, Failure> {
         // The lock coalesces concurrent subscribers into one query.
         let currency = match self.grid.known_currency(AuctionId(id)) {
             Some(currency) => currency,
@@ -190,7 +192,7 @@ impl AppTopics {
         // Snapshots never include the reserve price; the host reads it over HTTP.
         view.reserve_price = None;
         messages.push(message::snapshot(head, &view, position, now().as_millis()));
-        Ok(Opening {
+        Ok(InitialMessages {
             messages,
             live_after: position,
         })
@@ -202,7 +204,7 @@ impl AppTopics {
         subscriber: &Subscriber,
         id: Uuid,
         start: SubscriptionStart,
-    ) -> Result<Opening, Failure> {
+    ) -> Result<InitialMessages, Failure> {
         // Check that the event exists before allocating state for it.
         if self.grid.known_event_currency(EventId(id)).is_none() {
             let _guard = hub.query_lock_of(id).await;
@@ -235,7 +237,7 @@ impl AppTopics {
         let read = with_board(&hub.registry_of(id), id, read);
         let (snapshot, live_after) = read.map_err(no_board)?;
         messages.push(snapshot);
-        Ok(Opening {
+        Ok(InitialMessages {
             messages,
             live_after,
         })
@@ -249,7 +251,7 @@ impl AppTopics {
         seen: ClientCursor,
         registered: Cursor,
         subscriber: &Subscriber,
-    ) -> Result<Missed, ReplayError> {
+    ) -> Result<MissedMessages, ReplayError> {
         let from = seen.upto;
         let user = subscriber.user();
         let known = || {

@@ -91,7 +91,7 @@ fn request(call: &Call, named: &Option<Value>) -> Value {
             payload = json!({"type": "object", "required": sent["required"], "properties": sent["properties"]});
             require(&mut payload, "type", json!({"const": call.name}));
         }
-        Some(sent) if !call.address.is_empty() => require(&mut payload, "data", sent),
+        Some(sent) if !call.path_params.is_empty() => require(&mut payload, "data", sent),
         Some(sent) if !call.takes_input() => payload["properties"]["data"] = sent,
         _ => named
             .iter()

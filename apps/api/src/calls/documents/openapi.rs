@@ -59,7 +59,7 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
             call.name
         );
         methods[&method] = operation.clone();
-        if call.takes_put {
+        if call.accepts_put {
             operation["operationId"] = camel(&format!("{}_again", call.name)).into();
             methods["put"] = operation;
         }

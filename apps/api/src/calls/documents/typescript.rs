@@ -94,7 +94,9 @@ pub(super) fn types(described: &ApiSchemas) -> String {
         "\n/** The request and the response of each call, by its released name. */\nexport interface Calls {\n",
     );
     for (name, (sent, answer)) in &described.calls {
-        let with_path_params = CALLS.named(name).filter(|call| !call.address.is_empty());
+        let with_path_params = CALLS
+            .named(name)
+            .filter(|call| !call.path_params.is_empty());
         let sent = with_path_params.map_or_else(|| sent.clone(), |call| call.request_schema());
         let mut sent = sent.as_ref().map_or("undefined".to_owned(), typescript);
         if CALLS

@@ -84,7 +84,7 @@ impl<'a> RequestVariants<'a> {
         let body = request.body().and_then(reqwest::Body::as_bytes);
         let mut fields: Fields = serde_json::from_slice(body.unwrap_or(b"{}")).expect("an object");
         fields.extend(
-            call.address
+            call.path_params
                 .iter()
                 .cloned()
                 .zip(ids.iter().map(|id| json!(id))),
@@ -164,7 +164,7 @@ impl<'a> RequestVariants<'a> {
         let mut body = fields.clone();
         let ids: Vec<_> = self
             .call
-            .address
+            .path_params
             .iter()
             .filter_map(|name| body.remove(name))
             .map(|id| plain(&id))
@@ -236,7 +236,7 @@ impl<'a> RequestVariants<'a> {
             merged(json!({"key": 0, "dry_run": 0}), &declared),
         );
         for name in names.as_object().expect("an object").keys() {
-            let in_path = self.call.address.contains(name);
+            let in_path = self.call.path_params.contains(name);
             let only = |value: Value| Fields::from_iter([(name.clone(), value)]);
             let mut rest = fields.clone();
             let given = rest.remove(name).filter(|value| {

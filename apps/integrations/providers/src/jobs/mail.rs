@@ -140,10 +140,10 @@ pub(super) fn step(running: &RunningJob<'_>, attempt: Attempt<MailOutcome>) -> S
     match attempt {
         Attempt::Done(result) => Step::Done(domains::encode_result(&result)),
         Attempt::NotYet | Attempt::Busy => Step::Busy,
-        Attempt::Failed(reason) | Attempt::Rejected(reason) => Step::Refused(reason),
+        Attempt::Failed(reason) | Attempt::Rejected(reason) => Step::Rejected(reason),
         Attempt::QuotaExceeded(reason) if age_ms < QUOTA_RETRY_MS_MAX => {
             tracing::debug!(%partition, number, reason, "a mail is tried again tomorrow");
-            Step::Waits(QUOTA_RETRY_DELAY, reason)
+            Step::Postponed(QUOTA_RETRY_DELAY, reason)
         }
         Attempt::QuotaExceeded(reason) => Step::GivenUp(reason),
         Attempt::RetryAfter(delay, reason) => Step::RetryAfter(delay, reason),

@@ -64,7 +64,7 @@ pub(super) async fn attempt(
         } if *at > job_attempt.now => {
             let pause = Duration::from_millis(at.millis_since(job_attempt.now));
             let why = "the operator's balance at the provider is too low for the refund";
-            return Step::Waits(pause, why.to_owned());
+            return Step::Postponed(pause, why.to_owned());
         }
         payment::Task::Follow { .. } if elapsed_ms > FOLLOW_MS_MAX => {
             let text = "the bank has had the refund for forty days: ask the payment provider";
@@ -118,7 +118,7 @@ pub(super) async fn attempt(
         Attempt::Busy => Step::Busy,
         Attempt::Failed(reason) => Step::Unreachable(None, reason),
         Attempt::RetryAfter(delay, reason) => Step::Unreachable(Some(delay), reason),
-        Attempt::Rejected(reason) | Attempt::QuotaExceeded(reason) => Step::Refused(reason),
+        Attempt::Rejected(reason) | Attempt::QuotaExceeded(reason) => Step::Rejected(reason),
     }
 }
 

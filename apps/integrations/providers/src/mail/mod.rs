@@ -520,8 +520,8 @@ mod tests {
             .attempt(RECIPIENT, Some(ann(false)), &tickets_ready())
             .await;
         assert!(matches!(attempt, Attempt::Failed(_)), "{attempt:?}");
-        let trouble = silent.monitored().and_then(|server| server.read().trouble);
-        let error = trouble.expect("an outage is reported").error;
+        let outage = silent.monitored().and_then(|server| server.read().outage);
+        let error = outage.expect("an outage is reported").error;
         assert!(error.contains("says nothing"), "{error}");
 
         let defers = mailer(Some(server("450 4.2.0 Greylisted").await));
@@ -529,7 +529,7 @@ mod tests {
             .attempt(RECIPIENT, Some(ann(false)), &tickets_ready())
             .await;
         let server = defers.monitored().expect("it is configured").read();
-        assert_eq!((server.name.as_str(), server.trouble), (MAIL, None));
+        assert_eq!((server.name.as_str(), server.outage), (MAIL, None));
     }
 
     #[test]

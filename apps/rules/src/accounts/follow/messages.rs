@@ -56,8 +56,8 @@ pub struct Followed {}
 rejections! {
     /// The command names neither exactly one lot nor exactly one hold.
     #[error("auction_id: either this, or event_id and hold_id")]
-    Unclear {} => shared "bad_request",
+    Unclear {} => shared_code "bad_request",
     /// The lot or hold does not exist, or has ended.
     #[error("there is no such auction or hold, or it is over")]
-    NotFound {} => shared "not_found",
+    NotFound {} => shared_code "not_found",
 }

@@ -10,7 +10,7 @@ use super::messages::{
 use crate::accounts::person::messages::{Mail, MailKind, Notice};
 use crate::auctions::auction::{self, AuctionSpace, BidderStatus, Status};
 use crate::common::named::is_default;
-use crate::common::timed::{DeadlineMap, Due, Key, timed_domain};
+use crate::common::timed::{DeadlineMap, HasDeadline, Key, timed_domain};
 use crate::feature_level::LEVEL_BUDGETS;
 use crate::ids::{Actor, AuctionId, EventId, HoldId, UserId};
 use crate::messages::{Context, write};
@@ -46,7 +46,7 @@ struct Follower {
     wakes_rest: bool,
 }
 
-impl Due for Follower {
+impl HasDeadline for Follower {
     fn due(&self) -> Option<Timestamp> {
         Some(self.due)
     }

@@ -153,10 +153,10 @@ pub struct Gift {
 rejections! {
     /// A field is invalid; the text names it.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// There is no such gift.
     #[error("there is no such gift, or it ended long ago")]
-    NotFound {} => shared "not_found",
+    NotFound {} => shared_code "not_found",
     /// The gift is no longer on offer.
     #[error("this gift is not offered any more")]
     GiftEnded {
@@ -171,10 +171,10 @@ rejections! {
     InsufficientFunds {
         /// The available balance.
         balance: Money,
-    } => shared "insufficient_funds",
+    } => shared_code "insufficient_funds",
     /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
 }
 
 impl From<wallet::Rejection> for Rejection {

@@ -9,7 +9,7 @@ use super::messages::{
     HandOver, HandedOver, Offer, Query, Rejection, Take, TicketUpdate,
 };
 use crate::accounts::person::messages::{Addressee, Mail, MailKind, Notice};
-use crate::common::timed::{DeadlineMap, Due, Key, timed_domain};
+use crate::common::timed::{DeadlineMap, HasDeadline, Key, timed_domain};
 use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::{Context, JobClass, Task, enqueue_job, may_notify, write};
@@ -33,7 +33,7 @@ impl StoredGift {
     }
 }
 
-impl Due for StoredGift {
+impl HasDeadline for StoredGift {
     fn due(&self) -> Option<Timestamp> {
         Some(match self.gift.state {
             GiftState::Offered => self.gift.until.0,

@@ -131,7 +131,7 @@ pub struct Owned {
 rejections! {
     /// The code is wrong, or has no attempts left.
     #[error("this code is wrong: look again, or use the link in the mail")]
-    WrongCode {} => shared "wrong_code",
+    WrongCode {} => shared_code "wrong_code",
     /// There is no valid code.
     #[error("this code has run out, or was used: have a new one sent")]
     CodeExpired {} => "code_expired",
@@ -143,13 +143,13 @@ rejections! {
     } => "slow_down",
     /// The recipient's limit on codes was reached.
     #[error("many codes were sent already: try again in an hour")]
-    TooManyCodes {} => shared "too_many_codes",
+    TooManyCodes {} => shared_code "too_many_codes",
     /// The list of staff is full.
     #[error("at most {STAFF_MAX} people have roles: take those of somebody else first")]
-    StaffFull {} => shared "bad_request",
+    StaffFull {} => shared_code "bad_request",
     /// The server is overloaded; nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
 }
 
 /// Gets the state of a handle.

@@ -12,7 +12,7 @@ use super::messages::{
 };
 use crate::accounts::mailbox::{CountCode, MailboxSpace};
 use crate::accounts::person::messages::{Addressee, CODE_TRIES, Mail, MailKind};
-use crate::common::timed::{DeadlineMap, Due, Key, timed_domain};
+use crate::common::timed::{DeadlineMap, HasDeadline, Key, timed_domain};
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, JobClass, Task, enqueue_job};
 
@@ -69,7 +69,7 @@ impl Tries {
     }
 }
 
-impl Due for Handle {
+impl HasDeadline for Handle {
     fn due(&self) -> Option<Timestamp> {
         let sent = self.sent.as_ref().map(|sent| sent.until);
         let tries = self.tries.map(Tries::reset_at);

@@ -208,13 +208,13 @@ pub struct PersonSaved {
 rejections! {
     /// A field has an invalid value.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// The caller may not act for this user.
     #[error("only managers may do this for others")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
     /// There is no email address to send a code to.
     #[error("there is no mail address of yours to send a code to")]
-    NoAddress {} => shared "not_found",
+    NoAddress {} => shared_code "not_found",
     /// The code is wrong or has expired.
     #[error("this code is wrong, or too old: have a new one sent")]
     WrongCode {} => "wrong_code",
@@ -223,7 +223,7 @@ rejections! {
     TooManyCodes {} => "too_many_codes",
     /// The user has no account.
     #[error("there is no such account")]
-    NoAccount {} => shared "not_found",
+    NoAccount {} => shared_code "not_found",
     /// The credentials do not match an account.
     #[error("this address, login or password is wrong: try again, or log in by a code")]
     WrongLogin {} => "wrong_login",
@@ -250,7 +250,7 @@ rejections! {
     } => "obligations_open",
     /// The server is overloaded; nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
     /// The first factor was right, and the account has an authenticator app.
     #[error("repeat the login with second_factor: a code of your authenticator app, or a recovery code")]
     SecondFactorNeeded {} => "second_factor_needed",
@@ -262,7 +262,7 @@ rejections! {
     SlowDown {
         /// Seconds until the next code is checked.
         wait_s: u64,
-    } => shared "slow_down",
+    } => shared_code "slow_down",
     /// The request does not accept the current terms.
     #[error("show the terms at {url} to the user, and repeat with consent set to {version:?} if they agree")]
     ConsentNeeded {

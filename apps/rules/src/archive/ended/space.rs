@@ -21,7 +21,7 @@ use crate::auctions::saleroom::SaleroomSpace;
 use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::named::Named;
 use crate::common::slots::{SlotsView, remove_and_free, restore_slot};
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
@@ -553,7 +553,7 @@ impl Domain for ArchiveSpace {
             .slots
             .get(slot)
             .and_then(|slot| slot.0.unfinished.get(&entity));
-        unfinished.map_or(0, |unfinished| weigh(&unfinished.waiting))
+        unfinished.map_or(0, |unfinished| logical_size(&unfinished.waiting))
     }
 
     fn check_invariants(&self) -> Result<(), String> {

@@ -10,7 +10,7 @@ use super::messages::{Command, Rejection, Reply};
 use super::state::{Auction, AuctionSlot, Item};
 use crate::common::deadlines::scheduled_by;
 use crate::common::slots::{SlotState, SlotsView, ids_in};
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::domain::Domain;
 use crate::ids::{AuctionId, ItemId};
 use crate::messages::Context;
@@ -117,7 +117,7 @@ impl Domain for AuctionSpace {
         let Some(slot) = self.slots.get(slot) else {
             return 0;
         };
-        let item = slot.items.get(&ItemId(entity)).map_or(0, weigh);
+        let item = slot.items.get(&ItemId(entity)).map_or(0, logical_size);
         item + slot
             .auctions
             .get(&AuctionId(entity))

@@ -249,16 +249,16 @@ impl message::Command for Command {
 rejections! {
     /// The mark is another user's, has expired, or is not negative.
     #[error("there is no such mark, or no open objection to it")]
-    NotFound {} => shared "not_found",
+    NotFound {} => shared_code "not_found",
     /// A manager cannot decide their own objection.
     #[error("another manager decides this")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
     /// There is one objection a mark.
     #[error("mark_id: you have objected to it already")]
-    Objected {} => shared "bad_request",
+    Objected {} => shared_code "bad_request",
     /// Too many cross-partition messages are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
 }
 
 /// A query about reputations.

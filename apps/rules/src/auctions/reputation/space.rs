@@ -13,7 +13,7 @@ use super::messages::{
 };
 use crate::common::deadlines::scheduled_by;
 use crate::common::slots::SlotsView;
-use crate::common::timed::{DeadlineMap, Due, Key};
+use crate::common::timed::{DeadlineMap, HasDeadline, Key};
 use crate::domain::Domain;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, write};
@@ -34,7 +34,7 @@ impl Mark {
     }
 }
 
-impl Due for Mark {
+impl HasDeadline for Mark {
     fn due(&self) -> Option<Timestamp> {
         let strike_at = self
             .objection_key()

@@ -15,7 +15,7 @@ use super::messages::{
     SilentBid, SoldLot,
 };
 use super::state::{Offer, Sale};
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::ids::{Actor, UserId};
 use crate::money::Money;
 
@@ -40,7 +40,7 @@ impl PageBudget {
     fn take(&mut self, row: &impl serde::Serialize) -> bool {
         let has_room = self.has_room();
         if has_room {
-            self.0 += weigh(row);
+            self.0 += logical_size(row);
         }
         has_room
     }

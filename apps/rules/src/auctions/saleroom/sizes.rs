@@ -6,7 +6,7 @@ use super::SaleTerms;
 use super::accounts::{Consignor, StoredInvoice, StoredStatement};
 use super::messages::{Contact, NewLot};
 use super::state::Sale;
-use crate::common::weight::{times, weigh};
+use crate::common::weight::{logical_size, times};
 use crate::payments::billing::Party;
 
 /// A lot without its description: its state, its latest steps and its search words.
@@ -34,22 +34,22 @@ const SETTLEMENT_BYTES: u64 = 160;
 const PAYMENT_BYTES: u64 = 192;
 
 pub(super) fn lot_bytes(entry: &NewLot) -> u64 {
-    LOT_BYTES + weigh(entry)
+    LOT_BYTES + logical_size(entry)
 }
 
 fn billing_bytes(billing: Option<&Party>) -> u64 {
-    billing.map_or(0, weigh)
+    billing.map_or(0, logical_size)
 }
 
 fn contact_bytes(contact: &Contact) -> u64 {
     let texts = contact.mail.iter().chain(&contact.phone);
-    texts.map(weigh).sum()
+    texts.map(logical_size).sum()
 }
 
 impl Consignor {
     pub(super) fn bytes(&self) -> u64 {
         CONSIGNOR_BYTES
-            + weigh(&(&self.code, &self.details))
+            + logical_size(&(&self.code, &self.details))
             + times(self.unstated.len(), SETTLEMENT_BYTES)
             + times(self.payouts.len(), PAYMENT_BYTES)
     }
@@ -57,7 +57,7 @@ impl Consignor {
 
 impl StoredStatement {
     pub(super) fn bytes(&self) -> u64 {
-        weigh(self)
+        logical_size(self)
     }
 }
 
@@ -67,13 +67,13 @@ pub(super) const fn draw_bytes(bids: usize) -> u64 {
 
 impl StoredInvoice {
     pub(super) fn bytes(&self) -> u64 {
-        INVOICE_BYTES + weigh(&self.invoice.lines) + self.mutable_bytes()
+        INVOICE_BYTES + logical_size(&self.invoice.lines) + self.mutable_bytes()
     }
 
     fn mutable_bytes(&self) -> u64 {
         billing_bytes(self.billing.as_ref())
             + contact_bytes(&self.contact)
-            + self.sellers.iter().map(weigh).sum::<u64>()
+            + self.sellers.iter().map(logical_size).sum::<u64>()
             + times(self.prepayments.log.len(), PAYMENT_BYTES)
     }
 }
@@ -106,14 +106,14 @@ impl Sale {
         let consignors = self.consignors.iter().map(|consignor| consignor.bytes());
         let statements = self.statements.iter().map(|stored| stored.bytes());
         let all = lots.chain(addresses).chain(invoices).chain(draws);
-        weigh(&self.terms) + all.chain(consignors).chain(statements).sum::<u64>()
+        logical_size(&self.terms) + all.chain(consignors).chain(statements).sum::<u64>()
     }
 
     /// Changes the parts of the terms that count towards the size: texts, lists and optional fields.
     pub(super) fn change_terms(&mut self, change: impl FnOnce(&mut SaleTerms)) {
-        let before = weigh(&self.terms);
+        let before = logical_size(&self.terms);
         change(Arc::make_mut(&mut self.terms));
-        self.content_bytes = self.content_bytes - before + weigh(&self.terms);
+        self.content_bytes = self.content_bytes - before + logical_size(&self.terms);
     }
 
     /// Changes the parts of an invoice that count towards the size, except for its lines.

@@ -425,7 +425,7 @@ impl Sale {
             sale_id,
             host,
             last_end: terms.first_end.0,
-            content_bytes: crate::common::weight::weigh(&terms),
+            content_bytes: crate::common::weight::logical_size(&terms),
             terms: Arc::new(terms),
             stage: SaleStage::Draft,
             is_single: false,

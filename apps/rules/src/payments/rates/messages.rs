@@ -140,7 +140,7 @@ impl Rates {
 rejections! {
     /// A field has an invalid value.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// The current rates have a later date.
     #[error("there are newer rates, of {present}")]
     OlderRates {

@@ -222,10 +222,10 @@ pub struct Quoted {
 rejections! {
     /// A field has an invalid value.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// Only managers move other people's money.
     #[error("only managers send what is another's")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
     /// The available balance is too low.
     #[error("there is not enough money in the wallet")]
     InsufficientFunds {
@@ -240,10 +240,10 @@ rejections! {
     TooManyPayments {} => "too_many_payments",
     /// The payment has ended, does not exist, or belongs to another user.
     #[error("you have no such payment under way")]
-    NotFound {} => shared "not_found",
+    NotFound {} => shared_code "not_found",
     /// Too many payments, outbox jobs or cross-partition messages are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
 }
 
 /// The reason for a movement of money.

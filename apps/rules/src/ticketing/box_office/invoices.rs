@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 use super::extras::Extras;
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::Event;
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::EventId;
 use crate::messages::Context;
@@ -68,7 +68,7 @@ impl BoxOfficeSpace {
         invoice: IssuedInvoice,
     ) -> Option<u32> {
         let EventWriter { event, index, .. } = self.writer(event_id)?;
-        index.sizes.history += weigh(&invoice);
+        index.sizes.history += logical_size(&invoice);
         let invoices = &mut event.extras_mut().invoices;
         invoices.push(invoice);
         let number = invoices.len() as u32;
@@ -127,9 +127,9 @@ impl BoxOfficeSpace {
             let Some(invoice) = next.flatten() else {
                 break;
             };
-            index.sizes.history -= weigh(&*invoice);
+            index.sizes.history -= logical_size(&*invoice);
             invoice.to = Party::ERASED;
-            index.sizes.history += weigh(&*invoice);
+            index.sizes.history += logical_size(&*invoice);
             extras.erased_invoices += 1;
             context.spend(ERASURE_STEPS);
         }

@@ -3,7 +3,7 @@
 use super::index::EventIndex;
 use super::messages::{NewEvent, Row, RowPlan, RowSeats};
 use super::state::{Event, Sale};
-use crate::common::weight::{times, weigh};
+use crate::common::weight::{logical_size, times};
 use crate::ticketing::show::settings::ShowSettings;
 
 /// The largest logical size of a hall, in bytes. The work of an edit and its change event grow with it.
@@ -45,7 +45,7 @@ impl EventSizes {
                 .sales
                 .iter()
                 .map(Sale::bytes)
-                .chain(invoices.map(weigh))
+                .chain(invoices.map(logical_size))
                 .sum(),
         }
     }
@@ -59,8 +59,8 @@ pub(super) fn settings_bytes(settings: &ShowSettings) -> u64 {
         &settings.codes,
         &settings.names,
     );
-    let shared_codes: u64 = settings.shared_codes.values().map(weigh).sum();
-    weigh(&(&settings.about, prices, &settings.billing, &settings.staff)) + shared_codes
+    let shared_codes: u64 = settings.shared_codes.values().map(logical_size).sum();
+    logical_size(&(&settings.about, prices, &settings.billing, &settings.staff)) + shared_codes
 }
 
 impl Sale {
@@ -79,7 +79,7 @@ impl Event {
         let holds = self.holds.len() as usize + index.expired.len();
         hall + settings
             + history
-            + weigh(&self.terms.texts())
+            + logical_size(&self.terms.texts())
             + times(self.seats.len(), SEAT_BYTES)
             + times(holds, HOLD_BYTES)
             + times(
@@ -98,10 +98,13 @@ impl NewEvent {
     /// The logical size of its sections and rows.
     pub(super) fn hall_bytes(&self) -> u64 {
         let row_bytes = |row: &Row| match &row.seats {
-            RowSeats::Plan(plan) => weigh(&(&row.name, &plan.0)),
-            RowSeats::Count(_) | RowSeats::Labels(_) => weigh(row),
+            RowSeats::Plan(plan) => logical_size(&(&row.name, &plan.0)),
+            RowSeats::Count(_) | RowSeats::Labels(_) => logical_size(row),
         };
-        let sections = self.sections.iter().map(|section| weigh(&section.name));
+        let sections = self
+            .sections
+            .iter()
+            .map(|section| logical_size(&section.name));
         sections.chain(self.rows().map(row_bytes)).sum()
     }
 

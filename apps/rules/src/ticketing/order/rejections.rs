@@ -13,16 +13,16 @@ use crate::ticketing::box_office::messages as box_office;
 rejections! {
     /// A field is invalid; the text names it.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// The caller lacks the required right.
     #[error("only the event's host, managers, and staff who were given it may do this")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
     /// There is no such order, or it is another buyer's.
     #[error("there is no such order")]
-    NotFound {} => shared "not_found",
+    NotFound {} => shared_code "not_found",
     /// The box office rejected the command.
     #[error("{0}")]
-    Sale(box_office::Rejection) => shared "bad_request",
+    Sale(box_office::Rejection) => shared_code "bad_request",
     /// The ticket was returned or transferred, or never existed.
     #[error("this ticket is not good, or is good no more")]
     TicketEnded {} => "ticket_ended",
@@ -56,7 +56,7 @@ rejections! {
     NoCash {} => "no_cash",
     /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
     /// The payment provider cannot charge so small an amount.
     #[error("{reason}; add a seat, remove the discount, or change the part that the wallet pays")]
     AmountTooSmall {

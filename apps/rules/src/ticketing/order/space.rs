@@ -22,7 +22,7 @@ use crate::common::deadlines::Deadlines;
 use crate::common::named::Named;
 use crate::common::slots::{SlotState as _, SlotsView};
 use crate::common::validation::InvalidField;
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::feature_level::{
@@ -493,7 +493,7 @@ impl Domain for OrderSpace {
             .indexes
             .get(&EventId(entity))
             .map_or(0, |index| index.bytes);
-        of_event + copies.map(|Named(order)| weigh(order)).sum::<u64>()
+        of_event + copies.map(|Named(order)| logical_size(order)).sum::<u64>()
     }
 }
 

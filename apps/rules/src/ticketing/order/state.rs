@@ -11,7 +11,7 @@ use super::model::{Cancelled, EventMoved, Order, ReturnStep, SaleRules, Stage};
 use super::terms::Terms;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotState, decode_entities, encode_entities};
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 
@@ -173,7 +173,13 @@ impl EventIndex {
         for (number, admission) in event.valid_admissions() {
             index.admitted.insert(admission.ticket_id, number);
         }
-        index.bytes += event.rules.0.past_terms.iter().map(weigh).sum::<u64>();
+        index.bytes += event
+            .rules
+            .0
+            .past_terms
+            .iter()
+            .map(logical_size)
+            .sum::<u64>();
         index
     }
 
@@ -188,7 +194,7 @@ impl EventIndex {
         if order.stage.is_open() {
             self.open.insert(number);
         }
-        self.bytes += weigh(order);
+        self.bytes += logical_size(order);
         self.receipts_due += u32::from(needs_receipt(order));
     }
 
@@ -201,7 +207,7 @@ impl EventIndex {
             }
         }
         self.open.remove(&number);
-        self.bytes -= weigh(order);
+        self.bytes -= logical_size(order);
         self.receipts_due -= u32::from(needs_receipt(order));
     }
 }
@@ -210,7 +216,7 @@ impl EventIndex {
 pub(super) fn admission_bytes(admission: &Admission) -> u64 {
     /// Its IDs and its time.
     const FIXED_BYTES: u64 = 48;
-    FIXED_BYTES + weigh(&(&admission.seat, &admission.door, &admission.group))
+    FIXED_BYTES + logical_size(&(&admission.seat, &admission.door, &admission.group))
 }
 
 fn needs_receipt(order: &Order) -> bool {

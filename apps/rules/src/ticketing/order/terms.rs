@@ -16,7 +16,7 @@ use super::model::Order;
 use super::space::OrderSpace;
 use crate::common::named::{Named, is_default};
 use crate::common::validation::{InvalidField, require};
-use crate::common::weight::weigh;
+use crate::common::weight::logical_size;
 use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::EventId;
 use crate::messages::Context;
@@ -214,7 +214,7 @@ impl OrderSpace {
         if let Some(previous) = version.checked_sub(1)
             && let Some(last) = past.get_mut(previous.into())
         {
-            removed = weigh(last);
+            removed = logical_size(last);
             if std::mem::take(&mut last.lacks_record) {
                 context.emit(Change::TermsReplaced(last.record(event_id, previous)));
             }
@@ -222,14 +222,14 @@ impl OrderSpace {
                 last.deadlines.append(&mut terms.deadlines);
                 last.prune(now);
             }
-            added = weigh(last);
+            added = logical_size(last);
         }
         if is_new_version || version == 0 {
             terms.prune(now);
             if !terms.lacks_record {
                 context.emit(Change::TermsReplaced(terms.record(event_id, version)));
             }
-            added += weigh(&terms);
+            added += logical_size(&terms);
             past.push(terms);
         }
         if let Some(index) = self.indexes.get_mut(&event_id) {

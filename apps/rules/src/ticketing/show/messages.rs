@@ -34,19 +34,19 @@ pub enum Done {
 rejections! {
     /// A field is invalid; the text names it.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// The caller lacks the required right.
     #[error("only the host, managers, and staff with the required right may do this")]
-    Forbidden {} => shared "forbidden",
+    Forbidden {} => shared_code "forbidden",
     /// The object does not exist, or belongs to another user.
     #[error("there is no such {what}")]
     NotFound {
         /// The kind of object.
         what: String,
-    } => shared "not_found",
+    } => shared_code "not_found",
     /// The box office rejected the command.
     #[error("{0}")]
-    Sale(box_office::Rejection) => shared "bad_request",
+    Sale(box_office::Rejection) => shared_code "bad_request",
     /// Another edit came first.
     #[error("another edit came first: reload, and edit the current version")]
     EditedMeanwhile {
@@ -67,7 +67,7 @@ rejections! {
     NoInvoices {} => "no_invoices",
     /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
     #[error("too much work is pending: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
     /// The operator requires a longer time between the start of the on-sale and the event. Gateways check this.
     #[error("the on-sale must start at least {days} days before the event: start it earlier, or choose a later date")]
     OnSaleTooLate {

@@ -14,7 +14,7 @@ use super::messages::{
 use super::{answers, checks, code_commands, invoices};
 use crate::common::deadlines::scheduled_by;
 use crate::common::slots::SlotsView;
-use crate::common::timed::{DeadlineMap, Due, Key};
+use crate::common::timed::{DeadlineMap, HasDeadline, Key};
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::host::messages as host;
@@ -47,7 +47,7 @@ impl StoredEntity {
     }
 }
 
-impl Due for StoredEntity {
+impl HasDeadline for StoredEntity {
     fn due(&self) -> Option<Timestamp> {
         match self {
             Self::Artist(_) => None,

@@ -182,10 +182,10 @@ fn receiver_statuses(grid: &mut TestGrid) -> Vec<ReceiverNow> {
     }
 }
 
-const DELIVERED: WebhookOutcome = WebhookOutcome::Taken { status: 204 };
+const DELIVERED: WebhookOutcome = WebhookOutcome::Delivered { status: 204 };
 
 fn failed_delivery(status: Option<u16>) -> WebhookOutcome {
-    WebhookOutcome::Refused {
+    WebhookOutcome::Failed {
         status,
         reason: "no".repeat(200),
     }

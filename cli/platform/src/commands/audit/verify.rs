@@ -101,10 +101,10 @@ fn text(report: &Report) -> String {
         rows.add_row([
             partition.partition.to_string(),
             format!("{} to {}", partition.from_index + 1, partition.to_index),
-            with_commas(partition.facts),
-            with_commas(partition.dead_lettered_facts),
+            with_commas(partition.verified_changes),
+            with_commas(partition.dead_lettered_changes),
             with_commas(partition.roots),
-            with_commas(partition.unsigned_facts),
+            with_commas(partition.unsigned_changes),
             match partition.findings_in_all {
                 0 => "as written".to_owned(),
                 findings => format!("{} FINDINGS", with_commas(findings)),
@@ -137,7 +137,11 @@ fn text(report: &Report) -> String {
              wrote it. Give the grid's public key with --key.\n",
         );
     }
-    let unopened: u64 = report.partitions.iter().map(|of| of.unopened_parts).sum();
+    let unopened: u64 = report
+        .partitions
+        .iter()
+        .map(|of| of.undecrypted_parts)
+        .sum();
     if unopened > 0 {
         text.push_str(&format!(
             "{} parts of the log archive were not checked: decrypting them needs the ticket.key of the \
@@ -163,27 +167,27 @@ fn text(report: &Report) -> String {
 fn notes(partition: &PartitionReport) -> String {
     let mut text = String::new();
     let number = partition.partition;
-    if partition.earlier_facts > 0 {
-        let changes = with_commas(partition.earlier_facts);
+    if partition.earlier_changes > 0 {
+        let changes = with_commas(partition.earlier_changes);
         let index = partition.from_index;
         text.push_str(&format!(
             "partition {number}: {changes} rows up to index {index} are older than the audit trail\n"
         ));
     }
-    for seam in &partition.seams {
-        let signed = match seam.is_signed {
+    for restore in &partition.restores {
+        let signed = match restore.is_signed {
             true => "",
             false => ", which has signed nothing yet",
         };
         text.push_str(&format!(
             "partition {number}: written by grid {} up to its root {}, from there on by grid {}, restored from it{signed}\n",
-            seam.from_grid, seam.after_root, seam.to_grid
+            restore.from_grid, restore.after_root, restore.to_grid
         ));
     }
-    if partition.left_out_facts > 0 {
+    if partition.left_out_changes > 0 {
         text.push_str(&format!(
             "partition {number}: {} changes are marked as left out by a restore; they are in dead_letter_dropped\n",
-            with_commas(partition.left_out_facts)
+            with_commas(partition.left_out_changes)
         ));
     }
     for gap in &partition.gaps {
@@ -193,7 +197,7 @@ fn notes(partition: &PartitionReport) -> String {
             gap.first_index, gap.last_index
         ));
     }
-    if partition.expired_facts > 0 || partition.dropped_index > 0 {
+    if partition.expired_changes > 0 || partition.dropped_index > 0 {
         let index = partition.dropped_index;
         text.push_str(&format!(
             "partition {number}: changes up to index {index} have expired; verified from there on\n"

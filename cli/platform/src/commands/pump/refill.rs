@@ -33,7 +33,7 @@ pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<
     let pumps = cluster.statuses().filter_map(cluster::pump);
     let cut_off: Vec<u32> = pumps
         .flat_map(|pump| pump.writers)
-        .filter(|writer| writer.active && writer.trouble == Some(WriterErrorKind::ResyncNeeded))
+        .filter(|writer| writer.active && writer.error_kind == Some(WriterErrorKind::ResyncNeeded))
         .map(|writer| writer.partition.0)
         .collect();
     let applied = cluster.applied();

@@ -171,7 +171,7 @@ fn entry(
             .find(|extent| extent.partition.0 == partition)
             .map(Archive::from),
         fence: status.map_or_else(FenceOutcomes::default, |writer| writer.fence),
-        trouble: status.and_then(|writer| writer.trouble),
+        trouble: status.and_then(|writer| writer.error_kind),
         last_error: status.and_then(|writer| writer.last_error.clone()),
     }
 }

@@ -105,7 +105,7 @@ fn input<T: DeserializeOwned>(args: &CallArgs) -> anyhow::Result<T> {
 
 /// Builds the released path, moving its parameters out of the request body.
 fn address(call: &Call, request: &mut Fields) -> Result<String, Failure> {
-    let mut fields = call.address.iter();
+    let mut fields = call.path_params.iter();
     let parts = call.path.split('/').map(|part| {
         let Some(field) = part.starts_with('{').then(|| fields.next()).flatten() else {
             return Ok(part.to_owned());

@@ -14,7 +14,7 @@ use crate::json::Json;
 use crate::limits::{BACKLOG_BYTES_MAX, CHAIN_MAX};
 use crate::messages::{Change, Event, MEMORY_FULL, Notice, NoticeBody, UnitMessage};
 use crate::names::Address;
-use crate::requests::{Outgoing, Response, ServiceRequest, ServiceResult, Target, Terms};
+use crate::requests::{Outgoing, RequestHeader, Response, ServiceRequest, ServiceResult, Target};
 use crate::state::backlog::{Payload, ReplyTask};
 use crate::state::entities::TaskError;
 use crate::state::quotas::MESSAGES_FULL;
@@ -157,7 +157,8 @@ impl UnitContext<'_> {
     }
 
     fn send_request(&mut self, from: &Address, request: Outgoing, allowance: u32) {
-        let id = uuid::Builder::from_random_bytes(self.entry.draw().to_be_bytes()).into_uuid();
+        let id =
+            uuid::Builder::from_random_bytes(self.entry.next_random().to_be_bytes()).into_uuid();
         let deadline = self.entry.now() + request.timeout_ms;
         let mut open = OpenRequest {
             from: from.clone(),
@@ -185,7 +186,7 @@ impl UnitContext<'_> {
                 let notice = Notice {
                     unit: self.name.to_owned(),
                     epoch: self.unit.epoch,
-                    body: NoticeBody::Request(Arc::new(message), Terms { id, deadline }),
+                    body: NoticeBody::Request(Arc::new(message), RequestHeader { id, deadline }),
                 };
                 self.entry.send(from.key, receiver, notice);
             }

@@ -66,19 +66,19 @@ pub struct InvoiceStatus {
 rejections! {
     /// A field is invalid; the text names it.
     #[error("{0}")]
-    Invalid(String) => shared "bad_request",
+    Invalid(String) => shared_code "bad_request",
     /// The caller lacks the right to do this.
     #[error("{0}")]
-    Forbidden(String) => shared "forbidden",
+    Forbidden(String) => shared_code "forbidden",
     /// The sale, lot, paddle or invoice does not exist.
     #[error("there is no such {0}")]
-    NotFound(String) => shared "not_found",
+    NotFound(String) => shared_code "not_found",
     /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
+    Busy {} => shared_code "overloaded",
     /// The bidder has too many unfinished payments at the provider.
     #[error("too many payments are open: pay from the wallet, or try again in an hour")]
-    TooManyPayments {} => shared "too_many_payments",
+    TooManyPayments {} => shared_code "too_many_payments",
     /// The sale is a draft, has not opened yet, or has ended.
     #[error("the sale is not open")]
     SaleNotOpen {} => "sale_not_open",
@@ -99,7 +99,7 @@ rejections! {
     OwnLot {} => "own_lot",
     /// The caller has sent a staff command in this sale, or was its host.
     #[error("you have acted as staff in this sale, so you cannot bid in it")]
-    WasStaff {} => shared "own_lot",
+    WasStaff {} => shared_code "own_lot",
     /// The bid is below the start, or another bid has raised the ask.
     #[error("the bid is too low")]
     BelowAsk {

@@ -39,13 +39,13 @@ struct State {
 
 /// The wake-up signals of one queue, counted per partition.
 #[derive(Debug, Default)]
-pub(crate) struct Signals {
+pub(crate) struct WakeSignals {
     state: Mutex<State>,
     head_of_queue: AsyncMutex<()>,
     raised: Notify,
 }
 
-impl Signals {
+impl WakeSignals {
     pub(crate) fn new(partitions: impl Iterator<Item = PartitionId>) -> Self {
         let with_one_signal = |partition| (partition, SignalCounts { raised: 1, used: 0 });
         let signals = Self::default();
@@ -108,7 +108,7 @@ impl Signals {
     }
 }
 
-impl Listener for Signals {
+impl Listener for WakeSignals {
     fn notify(&self, matched: &Matched<'_>) {
         if matched.is_inside && matched.change.is_available() {
             self.raise(matched.cursor.partition);
@@ -125,7 +125,7 @@ impl Listener for Signals {
 /// One taker's permit to look for an entry in one partition.
 #[derive(Debug)]
 pub(crate) struct Turn<'a> {
-    signals: &'a Signals,
+    signals: &'a WakeSignals,
     pub(crate) partition: PartitionId,
     /// The number of signals that were raised before the turn.
     raised_before: u64,
@@ -158,7 +158,7 @@ impl Drop for Turn<'_> {
 /// A queue with its subscription to the space's changes. Its takers share it, and the last one to leave drops it.
 #[derive(Debug)]
 pub(crate) struct TakerQueue {
-    pub(crate) signals: Arc<Signals>,
+    pub(crate) signals: Arc<WakeSignals>,
     /// Keep the space's changes in each partition's filtered feed. Unrelated to the leases of entries.
     leases: BTreeMap<PartitionId, KeyLease>,
     searched_at: Mutex<Option<Instant>>,
@@ -167,7 +167,7 @@ pub(crate) struct TakerQueue {
 
 impl TakerQueue {
     pub(crate) fn new(
-        signals: Arc<Signals>,
+        signals: Arc<WakeSignals>,
         leases: BTreeMap<PartitionId, KeyLease>,
         registration: Registration,
     ) -> Self {
@@ -240,7 +240,7 @@ mod tests {
 
     #[test]
     fn one_signal_wakes_one_of_ten_thousand_and_outlives_takers_that_leave() {
-        let signals = Signals::new([FIRST].into_iter());
+        let signals = WakeSignals::new([FIRST].into_iter());
         signals.try_turn().expect("the first look").found_empty();
         assert!(signals.is_idle());
         let mut takers: Vec<_> = (0..10_000).map(|_| Box::pin(signals.turn())).collect();
@@ -275,7 +275,7 @@ mod tests {
 
     #[test]
     fn an_empty_read_cancels_only_the_signals_before_it() {
-        let signals = Signals::new([FIRST].into_iter());
+        let signals = WakeSignals::new([FIRST].into_iter());
         signals.raise(FIRST);
         let mut turn = signals.try_turn().expect("two signals");
         signals.raise(FIRST);
@@ -287,7 +287,7 @@ mod tests {
 
     #[test]
     fn a_busy_or_unreachable_partition_starves_no_other() {
-        let signals = Signals::new([FIRST, PartitionId(1)].into_iter());
+        let signals = WakeSignals::new([FIRST, PartitionId(1)].into_iter());
         for partition in [0, 1, 0, 1] {
             let turn = signals
                 .try_turn()
