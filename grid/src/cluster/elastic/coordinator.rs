@@ -16,6 +16,7 @@ use crate::cluster::meta::{MetaReply, execute_locally, learn_policy, read_map};
 use crate::cluster::plan::Conditions;
 use crate::cluster::reconciler::{reported_conditions, surveyed_conditions};
 use crate::cluster::space::MapCommand;
+use crate::error::GridError;
 use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
@@ -132,7 +133,7 @@ pub(super) async fn read_as_leader(components: &Components) -> Option<(ClusterMa
     if components.current_policy().serial == 0
         && components.has_elastic_services()
         && let Some(restored) = planted_policy(components.storage.directory.path())
-        && !commit(components, restored).await
+        && commit(components, restored).await.is_err()
     {
         return None;
     }
@@ -141,21 +142,17 @@ pub(super) async fn read_as_leader(components: &Components) -> Option<(ClusterMa
 
 /// Commits a policy that was derived from the one with the same serial. Fails if another change came first, or if this node no
 /// longer leads: the command is not forwarded.
-pub(super) async fn commit(components: &Components, mut policy: Policy) -> bool {
+pub(super) async fn commit(components: &Components, mut policy: Policy) -> Result<(), GridError> {
     policy.serial += 1;
-    let Ok(json) = serde_json::to_string(&policy) else {
-        return false;
-    };
+    let json = serde_json::to_string(&policy).map_err(|_| GridError::Malformed)?;
     let serial = policy.serial;
-    let is_committed = execute(
-        components,
-        &MapCommand::SetPolicy(StoredPolicy { serial, json }),
-    )
-    .await;
-    if is_committed {
-        components.learn_policy(policy);
+    let command = MapCommand::SetPolicy(StoredPolicy { serial, json });
+    match execute_locally(components, &command, monotonic_now() + COMMIT_WAIT).await {
+        MetaReply::Decided(Ok(_)) => components.learn_policy(policy),
+        MetaReply::Unknown => return Err(GridError::OutcomeUnknown),
+        MetaReply::Decided(Err(_)) | MetaReply::NotLeader(_) => return Err(GridError::Unavailable),
     }
-    is_committed
+    Ok(())
 }
 
 async fn execute(components: &Components, command: &MapCommand) -> bool {
@@ -207,7 +204,7 @@ async fn run_once(
                 "the autoscaler changes its target"
             );
         }
-        if !commit(components, next).await {
+        if commit(components, next).await.is_err() {
             health.job.failed("its decision was not committed");
             return Some(());
         }

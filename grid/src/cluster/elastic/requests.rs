@@ -75,6 +75,8 @@ enum Response {
     Rejected(Rejection),
     /// This node does not lead the meta group, or another change came first.
     Retry,
+    /// The change may have been committed. Older builds send `Retry` for that, and retry when they cannot decode this reply.
+    Unknown,
 }
 
 impl Request {
@@ -178,10 +180,11 @@ async fn try_answer(
         (Request::Reserve { .. } | Request::Release { .. }, None) => return Ok(None),
     };
     if policy != *before && !is_dry_run {
-        if !commit(components, policy.clone()).await {
-            return Ok(None);
+        match commit(components, policy.clone()).await {
+            Ok(()) => policy.serial += 1,
+            Err(GridError::OutcomeUnknown) => return Ok(Some(Response::Unknown)),
+            Err(_) => return Ok(None),
         }
-        policy.serial += 1;
     }
     Ok(Some(match (decided, request) {
         (Some(response), _) => response,
@@ -331,6 +334,8 @@ impl Router {
             return Ok(Err(Rejection::UpgradeUnfinished { followed, needed }));
         }
         let (mut attempt, mut doubt) = (0, Doubt::default());
+        // Whether an earlier attempt may be the cause of a rejection.
+        let mut was_in_doubt = false;
         loop {
             // The known leader may be outdated, so every other attempt goes to another replica.
             let holders = grid_view.holders(META);
@@ -339,20 +344,27 @@ impl Router {
                 .leader(META)
                 .filter(|_| attempt % 2 == 0)
                 .or(other);
-            let was_in_doubt = doubt.is_raised();
-            // A leader whose commit times out replies `Retry` too, so no failed attempt proves anything.
+            // An older leader whose commit times out replies `Retry` too, so no failed attempt proves anything.
             if node.is_some() && request.is_write() {
                 doubt.raise();
             }
+
             let response = match (node, self.node()) {
                 (Some(node), Some(components)) if node == components.node => {
                     Some(answer(components, request.clone()).await)
                 }
                 (Some(node), _) => {
                     let wait = remaining(deadline).min(ATTEMPT_TIMEOUT);
-                    grid_view
-                        .call_json(node, request.service(), &request, wait)
+                    let payload = serde_json::to_vec(&request).map_err(|_| GridError::Malformed)?;
+                    match grid_view
+                        .request(node, request.service(), payload, wait)
                         .await
+                    {
+                        Ok(bytes) => {
+                            Some(serde_json::from_slice(&bytes).unwrap_or(Response::Unknown))
+                        }
+                        Err(error) => error.may_have_been_sent().then_some(Response::Unknown),
+                    }
                 }
                 (None, _) => None,
             };
@@ -362,6 +374,7 @@ impl Router {
                 }
                 Some(Response::Rejected(rejection)) => return Ok(Err(rejection)),
                 Some(Response::Retry) | None => {}
+                Some(Response::Unknown) => was_in_doubt = request.is_write(),
                 Some(response) => return Ok(Ok(response)),
             }
             if remaining(deadline).is_zero() {
