@@ -66,6 +66,11 @@ fn the_platform_uses_no_library_feature_that_only_the_applications_or_tests_enab
         ("flate2", "any_zlib", &["_window_bits", "set_dictionary"]),
         ("flate2", "zlib-rs", &["new_gzip", ".set_level("]),
         ("grid-core", "planted-bugs", &["grid_core::planted::"]),
+        (
+            "hashbrown",
+            "*",
+            &["hashbrown::HashMap", "hashbrown::HashSet", "hashbrown::{"],
+        ),
         ("hyper", "http2", &["http2"]),
         ("hyper-util", "http2", &["http2"]),
         (
@@ -98,7 +103,7 @@ fn the_platform_uses_no_library_feature_that_only_the_applications_or_tests_enab
         for (package, feature) in added.iter().filter(|(package, _)| used.contains(package)) {
             let known = KNOWN
                 .iter()
-                .find(|known| known.0 == package && known.1 == feature);
+                .find(|known| known.0 == package && [feature.as_str(), "*"].contains(&known.1));
             let is_unused =
                 known.is_some_and(|(.., words)| !words.iter().any(|word| code.contains(word)));
             assert!(

@@ -1,6 +1,6 @@
 //! Converts JSON to and from the binary form of interface 2, which `docs/reference/module-interface.md` defines.
 //!
-//! A value is a one-byte tag, a three-byte length and a body. The body of a `NUMBER` is an `f64` and an `f32` (12 bytes), then
+//! A value is a one-byte tag, a three-byte length and a body. The body of a `NUMBER` is a 64-bit and a 32-bit float, then
 //! the original digits.
 
 use std::fmt::{LowerExp, Write as _};
