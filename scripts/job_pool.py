@@ -16,7 +16,7 @@ from enum import Enum, auto
 
 class Priority(Enum):
     NORMAL = auto()
-    # For work that does not depend on real time. It gets only idle processor time, so it causes no election in a test's grid.
+    # For work that does not depend on real time. It gets only idle processor time, so it causes no election.
     IDLE = auto()
     # For a job that checks latencies. It runs when the normal jobs have ended.
     ALONE = auto()
