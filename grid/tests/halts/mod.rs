@@ -37,10 +37,13 @@ async fn halted_at(number: u64) -> (Cluster, u64) {
 }
 
 async fn decide(cluster: &Cluster, index: u64, remedy: Remedy) -> Result<Decision, String> {
-    let decided = cluster
-        .client(1)
-        .resolve_halt(P0, index, remedy, far_deadline())
-        .await;
+    let client = cluster.client(1);
+    let resolve = || client.resolve_halt(P0, index, remedy, far_deadline());
+    let decided = match resolve().await {
+        // The first attempt went to a node that has just stopped. Its successor is known now.
+        Err(GridError::OutcomeUnknown) => resolve().await,
+        decided => decided,
+    };
     decided
         .expect("answered")
         .map_err(|rejection| rejection.to_string())
