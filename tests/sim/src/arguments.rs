@@ -19,8 +19,6 @@ pub(crate) enum Action {
     ///
     /// Exit codes: 0 if all seeds passed, 1 if a seed failed, 2 if the command could not run.
     Run(Run),
-    /// Check determinism: run a seed twice and compare the traces.
-    Same(Same),
 }
 
 #[derive(Clone, Debug, Args)]
@@ -69,13 +67,6 @@ pub(crate) struct Run {
     /// Print one JSON object per seed.
     #[arg(long)]
     pub(crate) json: bool,
-}
-
-#[derive(Clone, Debug, Args)]
-pub(crate) struct Same {
-    /// The seed to run twice.
-    #[arg(long)]
-    pub(crate) seed: u64,
 }
 
 impl Run {

@@ -1,24 +1,27 @@
 //! Runs many seeds, each in its own process: tokio seeds some of its randomness once per process, and a run that panics or hangs
 //! must not affect the others.
 
-use std::io;
-use std::process::{Command, Output, Stdio};
+use std::io::{self, Write};
+use std::process::{Command, Output};
 use std::sync::Mutex;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use grid::simulation;
 use grid_sim::{Outcome, Plan, run};
 
-use crate::arguments::{Run, Same};
+use crate::arguments::Run;
 use crate::report;
 
-/// A seed that takes this long is stuck, and is killed. It needs seconds, but `./test` gives it only idle processor time.
+/// A seed that takes this long is stuck. It needs seconds, but `./test` gives it only idle processor time.
 const SEED_TIME_MAX: Duration = Duration::from_secs(30 * 60);
-/// The interval at which a seed's process is polled for its exit.
-const CHILD_POLL_INTERVAL: Duration = Duration::from_millis(30);
 
 /// Runs one seed in this process.
 pub(crate) fn run_in_process(arguments: &Run, seed: u64) -> io::Result<bool> {
+    std::thread::spawn(move || {
+        std::thread::sleep(SEED_TIME_MAX);
+        let _ = writeln!(io::stderr(), "seed {seed} is stuck after {SEED_TIME_MAX:?}");
+        std::process::abort();
+    });
     if arguments.log {
         tracing_subscriber::fmt()
             .with_env_filter(tracing_subscriber::EnvFilter::from_default_env())
@@ -85,22 +88,10 @@ fn plant(_bug: &str) -> io::Result<()> {
 }
 
 fn run_child(seed: u64, arguments: &[&str]) -> io::Result<Output> {
-    let mut running = Command::new(std::env::current_exe()?)
+    Command::new(std::env::current_exe()?)
         .args(["run", "--seed", &seed.to_string()])
         .args(arguments)
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()?;
-    let started = Instant::now();
-    while running.try_wait()?.is_none() {
-        if started.elapsed() > SEED_TIME_MAX {
-            running.kill()?;
-            break;
-        }
-        std::thread::sleep(CHILD_POLL_INTERVAL);
-    }
-    running.wait_with_output()
+        .output()
 }
 
 fn seeds(arguments: &Run) -> Vec<u64> {
@@ -202,18 +193,4 @@ fn lock(tally: &Mutex<Tally>) -> std::sync::MutexGuard<'_, Tally> {
     tally
         .lock()
         .unwrap_or_else(std::sync::PoisonError::into_inner)
-}
-
-/// Runs a seed twice; returns whether the traces are equal.
-pub(crate) fn run_twice(arguments: &Same) -> io::Result<bool> {
-    let mut traces = Vec::new();
-    for _ in 0..2 {
-        let output = run_child(arguments.seed, &["--json"])?;
-        let line: serde_json::Value = serde_json::from_slice(&output.stdout)?;
-        let trace = line["trace"].as_str().unwrap_or_default();
-        let trace = u64::from_str_radix(trace, 16);
-        traces.push(trace.map_err(|error| io::Error::other(error.to_string()))?);
-    }
-    report::same(arguments.seed, &traces);
-    Ok(traces[0] == traces[1])
 }

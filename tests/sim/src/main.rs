@@ -11,13 +11,10 @@ use clap::Parser;
 use arguments::{Action, Arguments};
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse();
-    let result = match &arguments.action {
-        Action::Run(run) => match run.seed {
-            Some(seed) => batch::run_in_process(run, seed),
-            None => batch::run_many(run),
-        },
-        Action::Same(same) => batch::run_twice(same),
+    let Action::Run(run) = Arguments::parse().action;
+    let result = match run.seed {
+        Some(seed) => batch::run_in_process(&run, seed),
+        None => batch::run_many(&run),
     };
     match result {
         Ok(true) => ExitCode::SUCCESS,

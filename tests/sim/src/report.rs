@@ -127,12 +127,6 @@ pub(crate) fn total(passed: usize, failed: &[u64], not_started: usize, seconds: 
     }
 }
 
-/// Prints the trace hashes of a seed's runs.
-pub(crate) fn same(seed: u64, traces: &[u64]) {
-    let words: Vec<String> = traces.iter().map(|trace| format!("{trace:016x}")).collect();
-    println!("seed {seed}: traces {}", words.join(" "));
-}
-
 /// Prints an error that prevented the command from running.
 pub(crate) fn problem(error: &std::io::Error) {
     println!("grid-sim: {error}");
