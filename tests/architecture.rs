@@ -159,37 +159,6 @@ fn crates_depend_only_downwards() {
 }
 
 #[test]
-fn the_platform_only_build_has_none_of_the_applications_crates_or_libraries() {
-    let tree = |features: &str| {
-        let mut cargo = std::process::Command::new(env!("CARGO"));
-        cargo.args([
-            "tree",
-            "--frozen",
-            "--package=grid-cli",
-            "--edges=no-dev",
-            "--no-default-features",
-            features,
-        ]);
-        let output = cargo.current_dir(root()).output().expect("cargo runs");
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).expect("text")
-    };
-    let (platform, full) = (tree("--features="), tree("--features=apps"));
-    let folder = root().join("apps").display().to_string();
-    for name in [
-        &folder,
-        " argon2 v",
-        " calamine v",
-        " image v",
-        " krilla v",
-        " lettre v",
-        " phonenumber v",
-    ] {
-        assert!(full.contains(name) && !platform.contains(name), "{name}");
-    }
-}
-
-#[test]
 fn the_pure_crates_have_no_way_to_the_outside() {
     let harmless = [
         "bincode",

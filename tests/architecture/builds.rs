@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::{crates, dependencies, manifest, root, sources};
 
-/// The features of each package, by its name and version. Build scripts and macros are left out.
+/// The features of each package, by its name and version. `selection` holds arguments of `cargo tree`.
 fn features(selection: &str) -> BTreeMap<String, BTreeSet<String>> {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--frozen", "--prefix=none", "--format={p}|{f}|"])
@@ -55,6 +55,28 @@ fn the_tests_reuse_every_library_of_the_quick_build() {
         [],
         "add these to the feature `quick` in cli/Cargo.toml"
     );
+}
+
+#[test]
+fn the_platform_only_build_has_none_of_the_applications_crates_or_libraries() {
+    let platform = features("--edges=no-dev --no-default-features");
+    let full = features("--edges=no-dev --no-default-features --features=apps");
+    let folder = root().join("apps").display().to_string();
+    for name in [
+        &folder,
+        "argon2 v",
+        "calamine v",
+        "image v",
+        "krilla v",
+        "lettre v",
+        "phonenumber v",
+    ] {
+        let is_it = |package: &String| package.contains(name);
+        assert!(
+            full.keys().any(is_it) && !platform.keys().any(is_it),
+            "{name}"
+        );
+    }
 }
 
 /// The platform would otherwise compile in the workspace, and fail to compile alone. `./test --full` compiles it alone.
