@@ -334,8 +334,6 @@ impl Router {
             return Ok(Err(Rejection::UpgradeUnfinished { followed, needed }));
         }
         let (mut attempt, mut doubt) = (0, Doubt::default());
-        // Whether an earlier attempt may be the cause of a rejection.
-        let mut was_in_doubt = false;
         loop {
             // The known leader may be outdated, so every other attempt goes to another replica.
             let holders = grid_view.holders(META);
@@ -344,11 +342,6 @@ impl Router {
                 .leader(META)
                 .filter(|_| attempt % 2 == 0)
                 .or(other);
-            // An older leader whose commit times out replies `Retry` too, so no failed attempt proves anything.
-            if node.is_some() && request.is_write() {
-                doubt.raise();
-            }
-
             let response = match (node, self.node()) {
                 (Some(node), Some(components)) if node == components.node => {
                     Some(answer(components, request.clone()).await)
@@ -369,15 +362,20 @@ impl Router {
                 (None, _) => None,
             };
             match response {
-                Some(Response::Rejected(_)) if was_in_doubt => {
+                // An earlier attempt may be the cause of this rejection.
+                Some(Response::Rejected(_)) if doubt.is_raised() => {
                     return Err(GridError::OutcomeUnknown);
                 }
                 Some(Response::Rejected(rejection)) => return Ok(Err(rejection)),
-                Some(Response::Retry) | None => {}
-                Some(Response::Unknown) => was_in_doubt = request.is_write(),
+                Some(Response::Unknown) if request.is_write() => doubt.raise(),
+                Some(Response::Retry | Response::Unknown) | None => {}
                 Some(response) => return Ok(Ok(response)),
             }
             if remaining(deadline).is_zero() {
+                // A leader of an older build replies `Retry` when its commit times out.
+                if request.is_write() {
+                    doubt.raise();
+                }
                 return Err(doubt.resolve(GridError::Unavailable));
             }
             attempt += 1;
