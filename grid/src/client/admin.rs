@@ -278,7 +278,8 @@ impl NodeClient {
         let reply = self.components.request(node, service, payload, wait).await;
         let reply = reply.map_err(|error| match error.may_have_been_sent() {
             false => OperationError::Unreachable { node },
-            true => failed(error.to_string()),
+            // The node may still finish the operation, so this is no failure.
+            true => OperationError::TimedOut,
         })?;
         codec::decode::<Result<T, OperationError>>(&reply)
             .map_err(|error| failed(error.to_string()))?
