@@ -5,7 +5,7 @@
 //! is recent enough. Interrupted work restarts in the next round.
 //!
 //! A node's first round in a term checks that its key decrypts the data that a restore would read. That fails after a key change,
-//! or if a node with a foreign key wrote before it was rejected. A snapshot under the current key is then due.
+//! or if a node with a different encryption key wrote before the cluster rejected it. A snapshot under the current key is then due.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -29,7 +29,7 @@ use crate::database::within;
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How often the task deletes expired data.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
-/// A snapshot is also due after this many blocks of any size, because a restore reads them one by one.
+/// A snapshot is also due after this many blocks (rows of archived log entries) of any size, because a restore reads them one by one.
 const BLOCKS_MAX: u64 = 200_000;
 /// A snapshot is also due this many times per retention period, even with little activity.
 const SNAPSHOTS_PER_RETENTION: u64 = 4;
@@ -105,7 +105,7 @@ pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
     }
 }
 
-/// Marks the partitions whose writers have written everything.
+/// Records a clean shutdown in the database for each partition whose whole log is archived, so that a restore knows it loses nothing.
 pub(super) async fn mark_drained(shared: &PumpContext) -> Result<(), WriteError> {
     if shared.drained.is_empty() {
         return Ok(());
@@ -159,6 +159,7 @@ async fn maintain(
         && within(WRITE_WAIT, snapshots::owns_checkpoint(&mut lease, owner)).await?
     {
         let used = within(WRITE_WAIT, keys_used(&mut lease, partition, Target::END)).await?;
+        // `seal` encrypts the archive. Only its current key counts here.
         if used.iter().all(|id| shared.seal.has_key(*id)) {
             key_checked_terms.insert(partition, owner.epoch);
         } else {
@@ -233,12 +234,12 @@ async fn archive_snapshot(
             return Ok(());
         }
         let started = Instant::now();
-        let (seal, position) = (
+        let (cipher, position) = (
             shared.seal.clone(),
             chunk_position(partition, index, chunks),
         );
         let reading = tokio::task::spawn_blocking(move || {
-            let chunk = next_chunk(&mut file, &seal, &position)?;
+            let chunk = next_chunk(&mut file, &cipher, &position)?;
             Ok::<_, std::io::Error>((file, chunk))
         });
         let Ok(read) = reading.await else {

@@ -16,12 +16,12 @@ const PLATFORM: &[SqlFile] = sql_files!["migrations":
     "0004_dead_letters",
     "0005_archive",
     "0006_audit",
-    "0007_months",
+    "0007_months", // Partitions the table `changes` by month.
     "0011_served_requests",
-    "0020_refill",
-    "0021_months_lock",
-    "0022_domains",
-    "0027_audit_seams",
+    "0020_refill", // Tracks the rewriting of tables from the grid's memory, after a gap in the log.
+    "0021_months_lock", // Locks the default partition before its rows move to a new month's.
+    "0022_domains", // Adds the table `records`, with the current state of entities.
+    "0027_audit_seams", // Lets a restored grid continue the audit trail of the original.
     "0035_units",
 ];
 

@@ -59,7 +59,8 @@ impl<'a> CallContext<'a> {
         self.canonical_without(&[])
     }
 
-    /// Like [`Self::canonical`] for a call with path parameters, which only a message has among its fields.
+    /// Like [`Self::canonical`] without the path `parameters`. A WebSocket message has them in its JSON and an HTTP body does not,
+    /// but a retry over the other transport must have the same fingerprint.
     pub fn canonical_without(&self, parameters: &[&str]) -> Result<String, Failure> {
         let sent = serde_json::from_str::<serde_json::Value>(self.json);
         let mut sent = sent.map_err(|error| Failure::bad_request(shape::reason(&error)))?;

@@ -82,7 +82,7 @@ impl dyn EventCodec {
         let Some(units::Change::Event(event)) = change.as_unit_change() else {
             return self.encode(change, context);
         };
-        // A unit's event has no private version (`own`), is never merged (`update`), and is queued for slow clients.
+        // A unit's event has no private version, is never merged (`update`), and is queued for slow clients.
         let json = event_message(event, context.topic, context.cursor, context.at_ms);
         Some(RingEvent {
             public: Delivery::new((context.topic, context.cursor), &json, IfSlow::Wait),

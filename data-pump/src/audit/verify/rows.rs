@@ -345,7 +345,8 @@ impl Comparison {
     }
 }
 
-/// Reads the dead-lettered changes in a range, including those dropped from the queue, keyed by position.
+/// Reads the dead-lettered changes in a range, including those dropped from the queue, keyed by position. The reason is
+/// `rejected` if the database rejected the change, and `behind` if it waits for an earlier rejected change of its entity.
 async fn dead_lettered(
     connection: &mut PgConnection,
     partition: i32,

@@ -1,6 +1,6 @@
 //! The HTTP routes that are generated from the call table.
 //!
-//! *Stray* fields are those in a part of the request that the call does not read, such as the body of a `GET`. They are rejected if
+//! *Unread* fields are those in a part of the request that the call does not read, such as the body of a `GET`. They are rejected if
 //! ignoring them could change the outcome.
 
 use std::sync::Arc;

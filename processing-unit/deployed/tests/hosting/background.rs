@@ -145,7 +145,7 @@ fn timers_beyond_the_share_wait_while_commands_go_on() {
     );
     grid.run_for(2_000);
     assert_eq!(grid.status().failed, 12);
-    grid.resolve_failed("test", true);
+    grid.discard_failed("test");
     grid.run_for(1_000);
     assert_eq!((grid.status().failed, grid.status().entities), (0, 0));
     grid.command(THING, "start", json!({})).done();
@@ -184,7 +184,7 @@ fn a_message_from_a_newer_version_waits_for_that_version() {
     grid.command(&from, "start", json!({})).done();
     grid.run_for(1_000);
     assert_eq!((runs(&grid), grid.status().messages), (0, 1));
-    grid.resolve_failed("test", false);
+    grid.retry_failed("test");
     grid.run_for(1_000);
     assert_eq!((runs(&grid), grid.errors("test").len()), (1, 0));
 }

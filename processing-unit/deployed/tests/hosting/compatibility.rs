@@ -361,6 +361,7 @@ fn an_index_of_own_rows_admits_no_other_value_or_cursor() {
             name: "mine".to_owned(),
             caller: Some(Uuid::nil()),
             roles: [Role::Anyone].into_iter().collect(),
+            // A custom role that `shop` declares, and that the index `mine` requires.
             own_roles: vec!["clerk".to_owned()],
             ..Find::default()
         };

@@ -190,7 +190,7 @@ fn rejected_tasks_are_listed_and_every_discard_records_their_content() {
         &failed[1],
         Resolution::Retry(Json::parse(b"800", 9).ok()),
     );
-    grid.resolve_failed("bank", true);
+    grid.discard_failed("bank");
     grid.run_for(100);
     let (names, data) = events(&grid, SHOP);
     assert_eq!(

@@ -190,7 +190,8 @@ fn no_partition_activates_before_all_have_the_module_and_every_step_survives_a_r
     ));
     grid.cut_off = None;
     grid.lose_messages();
-    grid.resolve_failed("test", false);
+    // An operator's retry also resends the deployment's current step.
+    grid.retry_failed("test");
     while grid.deliver_one() {
         grid.check();
     }
@@ -211,7 +212,7 @@ fn repeating_the_steps_of_a_change_applies_it_once() {
     grid.begin("test", release(&version(1, &[]))).unwrap();
     for _ in 0..12 {
         grid.deliver_one();
-        grid.resolve_failed("test", false);
+        grid.retry_failed("test");
     }
     grid.changes.clear();
     grid.run_for(10);

@@ -360,7 +360,16 @@ impl Grid {
         }
     }
 
-    pub(crate) fn resolve_failed(&mut self, unit: &str, discard: bool) {
+    /// Retries the unit's failed tasks, and repeats the current step of an unfinished deployment.
+    pub(crate) fn retry_failed(&mut self, unit: &str) {
+        self.resolve_failed(unit, false);
+    }
+
+    pub(crate) fn discard_failed(&mut self, unit: &str) {
+        self.resolve_failed(unit, true);
+    }
+
+    fn resolve_failed(&mut self, unit: &str, discard: bool) {
         for home in self.home_keys.clone() {
             self.send(&Command::Failed {
                 home,

@@ -282,7 +282,7 @@ fn a_row_that_cannot_be_converted_is_named_blocks_no_other_and_can_be_repaired()
         grid.send(&Command::Edit { to, edit, by: USER }),
         Reply::Found(1)
     );
-    grid.resolve_failed(UNIT, false);
+    grid.retry_failed(UNIT);
     finish_background_work(&mut grid);
     assert_eq!(
         run(&mut grid, json!(["by_m"])).done()[0],
