@@ -89,6 +89,20 @@ fn assert_no_findings_about_apps(grid: &Grid) {
     }
 }
 
+async fn assert_no_metrics_of_payment_providers(grid: &Grid) {
+    let response = http_client::plain()
+        .get(format!("{}/metrics", grid.gateway(0)))
+        .bearer_auth(grid.admin_token())
+        .send()
+        .await;
+    let metrics = response.expect("served").text().await.expect("text");
+    // Webhook receivers share their metric with the providers, so an error page or a renamed label fails here.
+    assert!(metrics.contains(r#"service="signal""#), "{metrics}");
+    for provider in ["stripe", "yookassa", r#"service="provider""#] {
+        assert!(!metrics.contains(provider), "{provider}: {metrics}");
+    }
+}
+
 /// Checks the number of taken spaces in memory and in SQL, and that the database has none of the applications' tables.
 async fn assert_taken(grid: &Grid, data_dir: &Path, taken: u64) {
     assert_eq!(
@@ -159,6 +173,7 @@ async fn the_platform_alone_runs_a_unit_through_a_failover_and_both_restores() {
     assert_taken(&grid, &path("first"), 1).await;
     assert_serves_only_the_platform(&grid).await;
     assert_no_findings_about_apps(&grid);
+    assert_no_metrics_of_payment_providers(&grid).await;
     visit_platform_console(&grid).await;
     grid.run(&["backup", "create", &argument("backup")]).done();
 
