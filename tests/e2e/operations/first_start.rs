@@ -2,8 +2,6 @@
 
 use std::process::Command;
 
-use crate::support::grid_command;
-
 /// The output of a script in the checkout, with standard error in its place among standard output.
 fn bash(script: &str) -> String {
     let folder = tempfile::tempdir().expect("temporary directory");
@@ -61,7 +59,7 @@ fn the_number_of_compilers_fits_the_cores_and_the_memory() {
 #[cfg(all(target_os = "linux", feature = "jemalloc"))]
 #[test]
 fn the_program_itself_carries_the_allocator_options() {
-    let mut grid = grid_command();
+    let mut grid = crate::support::grid_command();
     let grid = grid.env("_RJEM_MALLOC_CONF", "confirm_conf:true");
     let output = grid.arg("--version").output().expect("grid runs");
     let sources = String::from_utf8_lossy(&output.stderr);
