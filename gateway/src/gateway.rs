@@ -21,7 +21,7 @@ use crate::admin::{AdminAccess, outbox, outbox_retry};
 use crate::application::{ApplicationFactory, Setup};
 use crate::auth::Identity;
 use crate::auth::login::Mode;
-use crate::auth::tokens::jwks;
+use crate::auth::tokens::{jwks, signatures};
 use crate::body_budget::BodyBudget;
 use crate::connection::accept::Listener;
 use crate::connection::tls::{TlsOptions, TlsTerminator};
@@ -111,6 +111,7 @@ impl Gateway {
     /// # Errors
     /// See [`GatewayError`].
     pub fn start(options: GatewayOptions) -> Result<Self, GatewayError> {
+        signatures::verify_with_ring();
         let (settings, mode) = (options.settings, options.mode);
         let bound = open_listener(options.listener, None, &mode)?;
         let tls_listener = match options.tls {

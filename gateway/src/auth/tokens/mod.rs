@@ -7,5 +7,6 @@ pub(crate) mod jwks;
 mod keys;
 pub(crate) mod own_key;
 mod provider_client;
+pub mod signatures;
 mod verified;
 pub mod verifier;

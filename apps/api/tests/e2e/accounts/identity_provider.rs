@@ -50,6 +50,8 @@ pub(crate) const ED: TestKey = TestKey {
 
 impl TestKey {
     fn private(self) -> EncodingKey {
+        // A test may use its keys before its gateway starts.
+        gateway::auth::tokens::signatures::verify_with_ring();
         let pem = self.pem.as_bytes();
         match self.algorithm {
             Algorithm::RS256 => EncodingKey::from_rsa_pem(pem),
