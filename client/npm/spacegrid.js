@@ -1375,7 +1375,8 @@ export class Spacegrid {
         signal: control.signal,
       });
       const date = Date.parse(response.headers.get("Date") ?? "");
-      if (this._readings.length === 0 && date > 0) {
+      const mayBeCached = response.headers.get("Cache-Control")?.includes("public");
+      if (this._readings.length === 0 && date > 0 && !mayBeCached) {
         // It names whole seconds, so any ping knows better.
         this._readClock(date + 500, performance.now() - askedAt + 1_000);
       }

@@ -5,15 +5,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::cache::Cache;
+use crate::calls::CallResult;
+use crate::grid::ReadPosition;
+use crate::pages::file::File;
 
 /// A response is served for this long after its query began.
 pub(crate) const AGE_MAX: Duration = Duration::from_millis(500);
 const RESPONSES_MAX: usize = 4_096;
+/// Counts the JSON. A compressed copy, which is shorter, may come on top.
 const BYTES_MAX: usize = 32 << 20;
 /// Larger responses are not kept.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
@@ -24,7 +29,8 @@ const LOCKS: usize = 256;
 struct Response {
     /// Compared on each hit, because a client could craft another request with the same hash.
     request: String,
-    json: Vec<u8>,
+    file: Arc<File>,
+    read_position: Option<ReadPosition>,
     queried_at: Instant,
 }
 
@@ -38,7 +44,7 @@ impl Default for ResponseCache {
     fn default() -> Self {
         Self {
             responses: Cache::within_bytes(RESPONSES_MAX, BYTES_MAX, |cached| {
-                cached.request.len() + cached.json.len()
+                cached.request.len() + cached.file.bytes.len()
             }),
             locks: (0..LOCKS).map(|_| Mutex::default()).collect(),
         }
@@ -47,10 +53,15 @@ impl Default for ResponseCache {
 
 impl ResponseCache {
     /// The response to a request that arrived at `arrived_at`, if one is recent enough.
-    pub(crate) fn get(&self, request: &str, arrived_at: Instant) -> Option<Vec<u8>> {
+    pub(crate) fn get(&self, request: &str, arrived_at: Instant) -> Option<CallResult> {
         let cached = self.responses.get(xxh3_64(request.as_bytes()))?;
         let is_fresh = arrived_at.saturating_duration_since(cached.queried_at) < AGE_MAX;
-        (is_fresh && cached.request == request).then(|| cached.json.clone())
+        (is_fresh && cached.request == request).then(|| CallResult {
+            json: cached.file.bytes.to_vec(),
+            read_position: cached.read_position,
+            ignored_fields: Vec::new(),
+            cached: Some(Arc::clone(&cached.file)),
+        })
     }
 
     /// Waits for another task's query for the same request. Gives up after [`AGE_MAX`], so that requests for a partition that is
@@ -60,17 +71,19 @@ impl ResponseCache {
         tokio::time::timeout(AGE_MAX, lock.lock()).await.ok()
     }
 
-    pub(crate) fn insert(&self, request: String, json: &[u8], queried_at: Instant) {
-        if json.len() <= RESPONSE_BYTES_MAX {
-            let (hash, json) = (xxh3_64(request.as_bytes()), json.to_vec());
-            self.responses.insert(
-                hash,
-                Arc::new(Response {
-                    request,
-                    json,
-                    queried_at,
-                }),
-            );
+    /// Stores a response unless it is too large, and sets its [`CallResult::cached`].
+    pub(crate) fn insert(&self, request: String, result: &mut CallResult, queried_at: Instant) {
+        if result.json.len() <= RESPONSE_BYTES_MAX {
+            let hash = xxh3_64(request.as_bytes());
+            let file = Arc::new(File::short_lived(Bytes::copy_from_slice(&result.json)));
+            result.cached = Some(Arc::clone(&file));
+            let response = Response {
+                request,
+                file,
+                read_position: result.read_position,
+                queried_at,
+            };
+            self.responses.insert(hash, Arc::new(response));
         }
     }
 }
@@ -82,18 +95,17 @@ mod tests {
     #[test]
     fn a_response_is_served_until_it_is_too_old_and_a_large_one_never() {
         let (cache, now) = (ResponseCache::default(), Instant::now());
-        cache.insert("page 1".to_owned(), b"{}", now);
-        assert_eq!(
-            cache.get("page 1", now + AGE_MAX / 2).as_deref(),
-            Some(&b"{}"[..])
-        );
-        assert_eq!(cache.get("page 1", now + AGE_MAX), None);
-        assert_eq!(cache.get("page 2", now), None);
-        cache.insert(
-            "page 3".to_owned(),
-            &vec![b' '; RESPONSE_BYTES_MAX + 1],
-            now,
-        );
-        assert_eq!(cache.get("page 3", now), None);
+        let result = |text: &str| CallResult::new(&text, Vec::new()).expect("JSON");
+        let mut first = result("lots");
+        cache.insert("page 1".to_owned(), &mut first, now);
+        let hit = cache.get("page 1", now + AGE_MAX / 2).expect("fresh");
+        assert_eq!(hit.json, first.json);
+        let files = hit.cached.zip(first.cached).expect("both are shared");
+        assert!(Arc::ptr_eq(&files.0, &files.1), "it is compressed once");
+        assert!(cache.get("page 1", now + AGE_MAX).is_none());
+        assert!(cache.get("page 2", now).is_none());
+        let mut large = result(&" ".repeat(RESPONSE_BYTES_MAX));
+        cache.insert("page 3".to_owned(), &mut large, now);
+        assert!(cache.get("page 3", now).is_none());
     }
 }

@@ -1,4 +1,4 @@
-//! The `read` parameter of public lists: with `stale`, the response comes from the gateway's
+//! The `read` parameter of public queries: with `stale`, the response comes from the gateway's
 //! [cache](crate::response_cache), and is the one that a visitor without a login gets.
 
 use serde::Deserialize;
@@ -40,7 +40,7 @@ pub(super) fn split(raw: RawRequest<'_>) -> Result<Option<(bool, OtherFields)>, 
 }
 
 /// Serves a request from the cache, or else by `run`.
-pub(super) async fn serve<'a>(
+pub(crate) async fn serve<'a>(
     (shared, by): (&Shared, Requester<'a>),
     (name, raw): (&str, RawRequest<'_>),
     run: impl Fn(Requester<'a>) -> Result<Work<'a>, Failure>,
@@ -51,13 +51,9 @@ pub(super) async fn serve<'a>(
         _ => format!("{name} {}", raw.json()),
     };
     let hit = || {
-        let json = cache.get(&request, arrived_at)?;
+        let response = cache.get(&request, arrived_at)?;
         metrics::counter!("gateway_cache_hits_total").increment(1);
-        Some(CallResult {
-            json,
-            read_position: None,
-            ignored_fields: Vec::new(),
-        })
+        Some(response)
     };
     if let Some(response) = hit() {
         return Ok(response);
@@ -68,13 +64,13 @@ pub(super) async fn serve<'a>(
     }
     let visitor = Caller::anonymous(Uuid::from_u128(shared.edge.rng.unique()), by.caller.address);
     let queried_at = Instant::now();
-    let public = run(Requester {
+    let mut public = run(Requester {
         caller: visitor,
         key: None,
     })?
     .await;
-    if let Ok(response) = &public {
-        cache.insert(request, &response.json, queried_at);
+    if let Ok(response) = &mut public {
+        cache.insert(request, response, queried_at);
     }
     drop(lock);
     match public {

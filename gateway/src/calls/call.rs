@@ -147,8 +147,8 @@ pub struct Call {
     pub is_positioned: bool,
     /// Whether it is a list that takes `partial`.
     pub takes_partial: bool,
-    /// Whether it takes `read`, and may then be served from the gateway's cache.
-    pub is_cached: bool,
+    /// Whether the gateway's cache serves it with `read=stale`.
+    pub(crate) is_cached: bool,
     pub strictness: Strictness,
     summary: Option<&'static str>,
     pub request: Option<SchemaFn>,
@@ -271,7 +271,8 @@ impl Call {
         self
     }
 
-    /// The call is a public query without path parameters, whose response may be shared among callers.
+    /// The call is a public query whose response may be shared among callers. If it is positioned, its path must be its only input;
+    /// otherwise it must have no path parameters.
     pub const fn cached(mut self) -> Self {
         self.is_cached = true;
         self
@@ -354,6 +355,11 @@ impl Call {
         self.inbox.is_none() && !self.may_have_long_response()
     }
 
+    /// Whether `read` is a field of the request. A positioned call takes it only in a URL, where it has more values.
+    pub const fn has_read_field(&self) -> bool {
+        self.is_cached && !self.is_positioned
+    }
+
     /// Whether the call reads a request body or query.
     pub const fn takes_input(&self) -> bool {
         self.request.is_some()
@@ -371,7 +377,7 @@ impl Call {
         if self.takes_partial {
             partial::describe_request(fields.get_or_insert_default());
         }
-        if self.is_cached {
+        if self.has_read_field() {
             cached::describe_request(fields.get_or_insert_default());
         }
         fields
@@ -479,7 +485,7 @@ impl Call {
             let text = format!("the request is too long: at most {} bytes", self.bytes_max);
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
-        if self.is_cached
+        if self.has_read_field()
             && let Some((is_stale, rest)) = cached::split(sent)?
         {
             return Ok(Box::pin(async move {

@@ -1,5 +1,7 @@
 //! The request context passed to a call's function, and the types that it may return.
 
+use std::sync::Arc;
+
 use futures_util::future::BoxFuture;
 use grid::Read;
 use schemars::JsonSchema;
@@ -10,6 +12,7 @@ use super::operation::{Operation, Requester};
 use crate::failure::Failure;
 use crate::grid::ReadPosition;
 use crate::grid::scatter::{Coverage, Partial};
+use crate::pages::file::File;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::shape;
 use crate::shared::Shared;
@@ -141,6 +144,8 @@ pub struct CallResult {
     pub json: Vec<u8>,
     pub read_position: Option<ReadPosition>,
     pub ignored_fields: Vec<String>,
+    /// The same JSON in the gateway's cache, if all callers share this response.
+    pub(crate) cached: Option<Arc<File>>,
 }
 
 /// A call that is under way.
@@ -167,6 +172,7 @@ impl CallResult {
             json,
             read_position: None,
             ignored_fields,
+            cached: None,
         })
     }
 }

@@ -125,6 +125,7 @@ fn serialise_response(
             json,
             read_position: answer.read_position(),
             ignored_fields,
+            cached: None,
         });
     }
     Ok(CallResult {

@@ -1,4 +1,4 @@
-//! A static file as it is served: with a content type, a content hash as its `ETag`, and gzip for clients that accept it.
+//! A static file or a shared response as it is served: with a content type, a content hash as its `ETag`, and gzip for clients that accept it.
 //!
 //! Only content that is the same for all users is compressed. The compressed length of a response with a visitor's data could
 //! leak that data.
@@ -16,7 +16,9 @@ use xxhash_rust::xxh3::xxh3_128;
 /// For URLs that contain the content hash, and whose content therefore never changes.
 const IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 /// Cached but always revalidated, so that files of different builds are not mixed.
-const REVALIDATE: HeaderValue = HeaderValue::from_static("no-cache");
+pub const REVALIDATE: HeaderValue = HeaderValue::from_static("no-cache");
+/// For content that not every visitor may see.
+pub const NO_STORE: HeaderValue = HeaderValue::from_static("no-store");
 
 #[derive(Debug)]
 pub struct File {
@@ -26,18 +28,23 @@ pub struct File {
     pub tag: String,
     /// The gzipped content, computed on first use. `None` if it is not shorter.
     gzipped: OnceLock<Option<Bytes>>,
+    compression: Compression,
 }
 
 /// Compresses with gzip. Returns `None` if the result is not shorter.
 pub fn gzip(bytes: &[u8]) -> Option<Bytes> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+    gzip_with(bytes, Compression::best())
+}
+
+fn gzip_with(bytes: &[u8], compression: Compression) -> Option<Bytes> {
+    let mut encoder = GzEncoder::new(Vec::new(), compression);
     encoder.write_all(bytes).ok()?;
     let gzipped = encoder.finish().ok()?;
     (gzipped.len() < bytes.len()).then(|| gzipped.into())
 }
 
 /// Whether `Accept-Encoding` allows gzip.
-pub fn accepts_gzip(request: &HeaderMap) -> bool {
+fn accepts_gzip(request: &HeaderMap) -> bool {
     let values = request.get_all(header::ACCEPT_ENCODING).iter();
     values
         .filter_map(|value| value.to_str().ok())
@@ -72,15 +79,36 @@ impl File {
             tag: format!("{:032x}", xxh3_128(&bytes)),
             bytes,
             gzipped: OnceLock::new(),
+            compression: Compression::best(),
         }
+    }
+
+    /// JSON that is soon replaced, and so is not worth the best compression.
+    pub(crate) fn short_lived(json: Bytes) -> Self {
+        Self {
+            compression: Compression::fast(),
+            ..Self::new("response.json", json)
+        }
+    }
+
+    /// The gzipped content, if that is shorter. The first call compresses it.
+    pub fn gzipped(&self) -> Option<&Bytes> {
+        let compress = || gzip_with(&self.bytes, self.compression);
+        self.gzipped.get_or_init(compress).as_ref()
     }
 
     /// Responds with the file, or with 304 if the browser has it cached. `version` is the content hash in the URL.
     pub fn answer(&self, request: &HeaderMap, version: Option<&str>) -> Response {
-        let gzipped = match accepts_gzip(request) {
-            true => self.gzipped.get_or_init(|| gzip(&self.bytes)).as_ref(),
-            false => None,
+        let caching = match version == Some(&self.tag) {
+            true => IMMUTABLE,
+            false => REVALIDATE,
         };
+        self.answer_with(request, caching)
+    }
+
+    /// Like [`Self::answer`], with this `Cache-Control` header.
+    pub fn answer_with(&self, request: &HeaderMap, caching: HeaderValue) -> Response {
+        let gzipped = accepts_gzip(request).then(|| self.gzipped()).flatten();
         // RFC 9110 requires a distinct ETag for each encoding.
         let encoding_suffix = gzipped.map_or("", |_| "-gzip");
         let etag = format!("\"{}{encoding_suffix}\"", self.tag);
@@ -104,10 +132,6 @@ impl File {
             headers.insert(header::ETAG, etag);
         }
         headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
-        let caching = match version == Some(&self.tag) {
-            true => IMMUTABLE,
-            false => REVALIDATE,
-        };
         headers.insert(header::CACHE_CONTROL, caching);
         response
     }

@@ -27,7 +27,6 @@ use uuid::Uuid;
 
 use crate::auctions::rejections::auction_rejection;
 use crate::ticketing::rejections::box_office_rejection;
-pub(crate) use known_halls::Document;
 pub use placement::SaleKind;
 pub(crate) use visibility::Visibility;
 

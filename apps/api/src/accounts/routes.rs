@@ -7,6 +7,7 @@ use app_api_core::payments::features;
 use app_rules::UserId;
 use axum::Router;
 use axum::extract::State;
+use axum::http::{HeaderValue, header};
 use axum::routing::{get, post};
 use gateway::Shared;
 use gateway::auth::login::Login;
@@ -79,7 +80,7 @@ async fn login(State(shared): State<Arc<Shared>>) -> HttpResult {
             url: url.to_owned(),
         }),
     });
-    ok(&LoginOptions {
+    let mut response = ok(&LoginOptions {
         login: shared.identity.login(),
         accounts,
         push_key: logins.push_key.clone(),
@@ -87,7 +88,15 @@ async fn login(State(shared): State<Arc<Shared>>) -> HttpResult {
         needs_mail: payments.is_some_and(|payments| payments.needs_mail),
         passes: shared.core().issuer.passes(),
         not_offered: features::not_offered(&shared),
-    })
+    })?;
+    // The providers are set just after the gateway starts. From then on, the options are constant.
+    if payments.is_some() {
+        let caching = HeaderValue::from_static("public, max-age=60");
+        response
+            .headers_mut()
+            .insert(header::CACHE_CONTROL, caching);
+    }
+    Ok(response)
 }
 
 /// Issues a login for a new guest, whose user ID is in a partition that answers.

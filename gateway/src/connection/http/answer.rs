@@ -1,14 +1,16 @@
 //! Builds the successful responses of HTTP handlers.
 
 use axum::body::Body;
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use serde::Serialize;
 
 use super::problem::Problem;
 use crate::failure::Failure;
 use crate::grid::ReadPosition;
+use crate::pages::file::{File, NO_STORE};
 use crate::protocol::code::ErrorCode;
+use crate::shared::Shared;
 
 /// The log position that a response reflects, as a cursor.
 const POSITION_HEADER: &str = "grid-position";
@@ -16,6 +18,8 @@ const POSITION_HEADER: &str = "grid-position";
 const AGE_HEADER: &str = "grid-age-ms";
 /// The headers of a usual response, with those that the middleware adds.
 const USUAL_HEADERS: usize = 12;
+/// A CDN may serve a crowd from one response for a second. Browsers revalidate, so that a reload shows a change.
+const BRIEFLY_PUBLIC: HeaderValue = HeaderValue::from_static("public, max-age=0, s-maxage=1");
 
 fn serialise(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
     serde_json::to_vec(value)
@@ -54,6 +58,24 @@ pub(super) fn json_response(
     *response.status_mut() = status;
     response.headers_mut().reserve(USUAL_HEADERS);
     response.headers_mut().insert(header::CONTENT_TYPE, json);
+    with_position(response, read_position)
+}
+
+/// Builds a response from the gateway's cache, which holds what a visitor without a login sees.
+pub(super) fn cached_response(
+    shared: &Shared,
+    request: &HeaderMap,
+    file: &File,
+    read_position: Option<ReadPosition>,
+) -> Response {
+    let caching = match shared.settings.identity.guests_may_watch {
+        true => BRIEFLY_PUBLIC,
+        false => NO_STORE,
+    };
+    with_position(file.answer_with(request, caching), read_position)
+}
+
+fn with_position(mut response: Response, read_position: Option<ReadPosition>) -> Response {
     let Some(read_position) = read_position else {
         return response;
     };

@@ -13,13 +13,13 @@ use axum::routing::{MethodFilter, on};
 use grid::Read;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 
-use super::answer::json_response;
+use super::answer::{cached_response, json_response};
 use super::extract::{Body, caller_or_guest, idempotency_key, read_consistency};
 use super::observe::TakeWait;
 use super::problem::{Problem, no_method};
 use crate::auth::Caller;
 use crate::calls::large::LargeRequest;
-use crate::calls::{Call, CallTable, Cost, PathValues, RawRequest, Requester};
+use crate::calls::{Call, CallTable, Cost, PathValues, RawRequest, Requester, cached};
 use crate::connection::unread_fields;
 use crate::failure::Failure;
 use crate::protocol::misplaced::query_as_json;
@@ -151,6 +151,7 @@ async fn serve(
     let mut path_values = path_values.iter().map(|(_, part)| Text(part.into()));
     let path_values: PathValues<'_> = [path_values.next(), path_values.next()];
     let take_wait = parts.extensions.remove::<TakeWait>();
+    let headers = call.is_cached.then(|| Box::new(parts.headers.clone()));
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let ignored_fields = body.ignored_fields();
@@ -199,8 +200,18 @@ async fn serve(
         if let Some(unread) = body.unread_fields().await? {
             unread_fields::check((&shared, by), (call, &path_values, raw), &unread).await?;
         }
-        begin(raw)?.await?
+        if call.is_cached && matches!(read, Read::Stale) {
+            let run = |by| call.begin((&shared, by), (&path_values, raw), read);
+            // The path alone identifies the request, so a made-up parameter cannot bypass the cache.
+            let request = (uri.path(), RawRequest::Data(""));
+            Box::pin(cached::serve((&shared, by), request, run)).await?
+        } else {
+            begin(raw)?.await?
+        }
     };
     ignored_fields.note(done.ignored_fields);
-    Ok(json_response(call.status, done.json, done.read_position))
+    Ok(match done.cached.zip(headers) {
+        Some((file, headers)) => cached_response(&shared, &headers, &file, done.read_position),
+        None => json_response(call.status, done.json, done.read_position),
+    })
 }

@@ -3,21 +3,23 @@
 //! A cached hall is served only if the request names its version or an older one, or after the leader has confirmed that it is
 //! the newest. One query runs at a time, and requests that arrived before it started share its result.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use app_rules::ticketing::box_office::{Answer, NewEvent, Query};
 use app_rules::{EventId, LEVEL_HALLS};
+use gateway::pages::file::File;
 use gateway::{ErrorCode, Failure};
 use grid::GridError;
 
-use super::known_halls::{Document, Hall};
+use super::known_halls::Hall;
 use super::{AppGrid, no_event};
 
 /// A replica may notify a subscriber of an edit before the leader has applied it. This is the wait before the one retry.
 const LEADER_BEHIND: Duration = Duration::from_millis(250);
 
 /// Serialises a hall with its version number.
-type Serialise = fn(&NewEvent, u32) -> Option<Document>;
+type Serialise = fn(&NewEvent, u32) -> Option<Arc<File>>;
 
 impl AppGrid {
     /// An event's hall at `version` or later; without a version, the newest.
@@ -26,7 +28,7 @@ impl AppGrid {
         event_id: EventId,
         version: Option<u32>,
         serialise: Serialise,
-    ) -> Result<Document, Failure> {
+    ) -> Result<Arc<File>, Failure> {
         let is_recent_enough = |hall: &Hall| version.is_none_or(|version| hall.version >= version);
         let mut hall = match self.hall_or_newest(event_id, version, serialise).await {
             // A request without a version falls back to the cached hall, even if that is stale.

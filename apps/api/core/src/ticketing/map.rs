@@ -8,20 +8,22 @@ use app_rules::auctions::auction::Actor;
 use app_rules::ticketing::box_office::NewEvent;
 use axum::Router;
 use axum::extract::{Extension, Path, State};
-use axum::http::{HeaderMap, HeaderValue, Uri, header};
-use axum::response::IntoResponse;
+use axum::http::{HeaderMap, HeaderValue, Uri};
 use axum::routing::get;
 use gateway::auth::{Caller, Identified};
 use gateway::calls::RawRequest;
 use gateway::connection::http::{self, HttpResult};
-use gateway::pages::file::{accepts_gzip, gzip};
+use gateway::pages::file::{File, NO_STORE, REVALIDATE};
 use gateway::{Failure, Shared};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::hall;
-use crate::grid::Document;
+use crate::grid::Visibility;
 use crate::state::CoreExt;
+
+/// A response to `?version=` never becomes wrong. It expires only because the event may become a draft again.
+const VERSIONED: HeaderValue = HeaderValue::from_static("public, max-age=300");
 
 /// The oldest version of the hall that the caller accepts.
 #[derive(Deserialize)]
@@ -36,17 +38,17 @@ struct LayoutView<S> {
     sections: S,
 }
 
-fn document(event: &NewEvent, version: u32) -> Option<Document> {
+fn document(event: &NewEvent, version: u32) -> Option<Arc<File>> {
     let view = LayoutView {
         event_id: event.event_id.0,
         version,
         sections: hall::describe(event),
     };
     let json = serde_json::to_vec(&view).ok()?;
-    Some(Document {
-        gzipped: gzip(&json),
-        json: json.into(),
-    })
+    let file = File::new("layout.json", json.into());
+    // Compress now, on the blocking thread.
+    file.gzipped();
+    Some(Arc::new(file))
 }
 
 pub(crate) async fn show(
@@ -62,18 +64,15 @@ pub(crate) async fn show(
     })?;
     let by = caller.map_or(Actor::NOBODY, Caller::actor);
     let grid = shared.app_grid();
-    grid.check_cached_visible((event_id, by)).await?;
+    let visibility = grid.check_cached_visible((event_id, by)).await?;
     let document = grid.hall(event_id, wanted.version, document).await?;
-    let gzipped = document.gzipped.as_ref().filter(|_| accepts_gzip(&request));
-    let mut response = gzipped.unwrap_or(&document.json).clone().into_response();
-    let headers = response.headers_mut();
-    let json = HeaderValue::from_static("application/json");
-    headers.insert(header::CONTENT_TYPE, json);
-    headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
-    if gzipped.is_some() {
-        headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-    }
-    Ok(response)
+    let is_public = visibility == Visibility::Public && shared.settings.identity.guests_may_watch;
+    let caching = match (is_public, wanted.version) {
+        (true, Some(_)) => VERSIONED,
+        (true, None) => REVALIDATE,
+        (false, _) => NO_STORE,
+    };
+    Ok(document.answer_with(&request, caching))
 }
 
 pub fn layout_route() -> Router<Arc<Shared>> {

@@ -35,7 +35,8 @@ pub fn calls() -> Vec<Call> {
     vec![
         Call::query("events", get("/v1/events"), PublicByDefault, list).rate_cost(Cost::AllPartitions),
         Call::query("event", get("/v1/events/{id}"), PublicByDefault, show)
-            .described_as("Get an event."),
+            .described_as("Get an event.")
+            .cached(),
         Call::query(
             "overview",
             get("/v1/events/{id}/seats"),

@@ -119,7 +119,7 @@ impl ApiSchemas {
             partial::describe_request(resolve(sent.get_or_insert_default(), &mut schemas));
             describe_response(resolve(answer, &mut schemas));
         }
-        for call in CALLS.iter().filter(|call| call.is_cached) {
+        for call in CALLS.iter().filter(|call| call.has_read_field()) {
             let (sent, _) = calls.get_mut(call.name).expect("described above");
             cached::describe_request(resolve(sent.get_or_insert_default(), &mut schemas));
         }

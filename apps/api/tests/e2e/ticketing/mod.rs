@@ -1,5 +1,6 @@
 //! Events, halls, holds, orders and waiting rooms.
 
+pub(crate) mod caching;
 pub(crate) mod counter;
 pub(crate) mod drafts;
 pub(crate) mod halls;

@@ -30,7 +30,8 @@ pub fn calls() -> Vec<Call> {
             PublicByDefault,
             room,
         )
-        .described_as("Get the state of an event's waiting room."),
+        .described_as("Get the state of an event's waiting room.")
+        .cached(),
         Call::query(
             "waiting_order",
             get("/v1/events/{id}/waiting-room/order"),
