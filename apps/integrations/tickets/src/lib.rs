@@ -188,7 +188,10 @@ pub static GOOGLE: &dyn TicketFormat = &google::GooglePass;
 
 static PASSES: [&dyn TicketFormat; 2] = [APPLE, GOOGLE];
 
-pub static FORMATS: [&dyn TicketFormat; 5] = [&picture::Picture, PAGE, CALENDAR, APPLE, GOOGLE];
+/// The QR code alone, as [`scan_code`] renders it.
+pub static PICTURE: &dyn TicketFormat = &picture::Picture;
+
+pub static FORMATS: [&dyn TicketFormat; 5] = [PICTURE, PAGE, CALENDAR, APPLE, GOOGLE];
 
 impl PrintedEvent {
     /// The start, in the venue's time zone.

@@ -8,8 +8,8 @@ use krilla::num::NormalizedF32;
 use krilla::page::PageSettings;
 use krilla::paint::Fill;
 use krilla::surface::Surface;
-use qrcode::{Color, EcLevel, QrCode};
 
+use super::picture::Modules;
 use super::text::{TextBounds, Typesetter};
 use super::{Issuer, PrintedTicket, RenderError, TicketFormat};
 
@@ -17,8 +17,6 @@ use super::{Issuer, PrintedTicket, RenderError, TicketFormat};
 const PAGE: (f32, f32) = (420.0, 595.0);
 const MARGIN: f32 = 40.0;
 const CODE_SIZE: f32 = 230.0;
-/// The quiet zone around the QR code, in modules.
-const QUIET_MODULES: f32 = 4.0;
 /// Longer titles and other texts are truncated, so that the QR code always fits on the page.
 const TITLE_LINES_MAX: usize = 3;
 const LINES_MAX: usize = 2;
@@ -65,18 +63,13 @@ fn draw_code(
     code: &str,
     (left, top): (f32, f32),
 ) -> Result<(), RenderError> {
-    let code = QrCode::with_error_correction_level(code, EcLevel::M);
-    let code = code.map_err(|error| RenderError(error.to_string()))?;
-    let dots = code.width();
-    let dot = CODE_SIZE / (dots as f32 + 2.0 * QUIET_MODULES);
+    let code = Modules::of(code).map_err(|error| RenderError(error.to_string()))?;
+    let dot = CODE_SIZE / code.width as f32;
     let mut path = PathBuilder::new();
-    for (place, color) in code.to_colors().into_iter().enumerate() {
-        if color == Color::Dark {
-            let x = left + (QUIET_MODULES + (place % dots) as f32) * dot;
-            let y = top + (QUIET_MODULES + (place / dots) as f32) * dot;
-            if let Some(square) = Rect::from_xywh(x, y, dot, dot) {
-                path.push_rect(square);
-            }
+    for (x, y, length) in code.runs {
+        let (x, y) = (left + x as f32 * dot, top + y as f32 * dot);
+        if let Some(run) = Rect::from_xywh(x, y, length as f32 * dot, dot) {
+            path.push_rect(run);
         }
     }
     if let Some(path) = path.finish() {

@@ -12,7 +12,7 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use gateway::connection::http::{self, AuthenticatedCaller, HttpResult};
 use gateway::{Failure, Shared};
-use tickets::{FORMATS, GOOGLE, TicketFormat};
+use tickets::{FORMATS, GOOGLE, PICTURE, TicketFormat, scan_code};
 
 use super::files::{self, KnownEvent, Reader};
 use crate::accounts::profile;
@@ -42,6 +42,13 @@ async fn ticket(
     let ticket_id = http::id(&ticket_id)?;
     let own = find_ticket(&shared, known.caller.user, Some(ticket_id)).await?;
     let own = own.ok_or_else(|| Failure::not_found("you have no such ticket"))?;
+    // Every buyer's page shows this format, which needs none of the queries below.
+    if format.name() == PICTURE.name() {
+        let picture = scan_code(&own.ticket.code);
+        let picture =
+            picture.map_err(|_| Failure::unexpected("a ticket does not fit a QR code"))?;
+        return Ok(([(header::CONTENT_TYPE, format.media_type())], picture).into_response());
+    }
     let event = KnownEvent::of(shared.app_grid(), EventId(own.event_id)).await?;
     let person = profile::of(shared.app_grid(), known.caller.user).await?;
     let name = person.name_at(EventId(own.event_id), &own.ticket.seat);
