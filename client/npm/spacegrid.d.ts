@@ -244,6 +244,15 @@ export interface EventEvents {
   admitted: Pass;
 }
 
+export interface CompactSnapshot {
+  currency: string;
+  sections: { name: string; packed: string }[];
+}
+export interface SeatMapEvents extends EventEvents {
+  /** See "Compact seat maps" in the protocol reference. */
+  seats_packed: { sections: [index: number, packed: string][] };
+}
+
 export type QueueState =
   | "gathering" | "sealed" | "waiting" | "paused" | "sold_out" | "admitted" | "bought" | "expired" | "left" | "given_back";
 /** The admission pass of a waiting room. Send it with each hold request. */
@@ -283,6 +292,7 @@ interface Handlers<Snapshot, Events> {
 }
 export type AuctionHandlers = Handlers<Auction, AuctionEvents>;
 export type EventHandlers = Handlers<EventSnapshot, EventEvents>;
+export type SeatMapHandlers = Handlers<CompactSnapshot | EventSnapshot, SeatMapEvents>;
 
 export interface Subscription {
   /** The last cursor received, from which the subscription resumes. */
@@ -291,6 +301,11 @@ export interface Subscription {
   /** Like the client's `isLive`, for this subscription alone. */
   readonly isLive: boolean;
   close(): void;
+}
+
+export interface SeatMapSubscription extends Subscription {
+  /** Changes `updatesPerS`, and fetches the pending changes at once. */
+  setPace(updatesPerS?: number): void;
 }
 
 export interface BidReply {
@@ -628,6 +643,8 @@ export class Spacegrid {
   on<Name extends keyof ClientEvents>(name: Name, listener: (value: ClientEvents[Name]) => void): () => void;
   watchAuction(auctionId: string, handlers: AuctionHandlers): Subscription;
   watchEvent(eventId: string, handlers: EventHandlers): Subscription;
+  /** Like `watchEvent`, in the compact form. A gateway of an older release sends the full form instead. */
+  watchSeatMap(eventId: string, handlers: SeatMapHandlers): SeatMapSubscription;
   /** Subscribes to the caller's private events. It starts with a snapshot, also after each reconnection. */
   watchOwn(handlers: OwnHandlers): Subscription;
   /** Subscribes to a desk's requests; for its staff only. Defaults to the operator's desk. */

@@ -30,7 +30,7 @@
  * @typedef {{type: string, id?: string | number | null, auction_id?: string, event_id?: string, topic?: string, topic_id?: string, cursor?: string,
  *   epoch?: string, timestamp?: number, data: any, code: string, message: string, detail?: Detail}} Told
  * @typedef {{type: string, key?: string, [field: string]: unknown}} Request
- * @typedef {{auction_id?: string, event_id?: string, topic?: string, topic_id?: string, entity?: string}} Topic by which fields messages name it
+ * @typedef {{auction_id?: string, event_id?: string, topic?: string, topic_id?: string, entity?: string, compact?: boolean}} Topic by which fields messages name it
  * @typedef {{seats?: string[], quantity?: number, section?: string, pass?: string, [more: string]: unknown}} Choice
  * @typedef {{message: Request, attempt: number, until: number, retry?: number, timer?: number,
  *   doubt: Doubt, lastError: SpacegridError | null, answer: (data: any) => void, fail: (error: SpacegridError) => void}} Waiting
@@ -357,6 +357,7 @@ class Subscription {
     this.client = client;
     this.topic = topic;
     this.handlers = handlers;
+    this.updatesPerS = handlers.updatesPerS;
     /** @type {string | null} */
     this.cursor = null;
     /** Of the history that the cursor is of. @type {string | undefined} */
@@ -374,6 +375,14 @@ class Subscription {
 
   get isLive() {
     return this.isOpen && this.isCurrent && this.client.status === "open" && !this.client._isInDoubt;
+  }
+
+  /** @param {number} [updatesPerS] */
+  setPace(updatesPerS) {
+    if (this.isOpen && updatesPerS !== this.updatesPerS) {
+      this.updatesPerS = updatesPerS;
+      this.client._open(this);
+    }
   }
 
   /** Ends it; nothing more is told. */
@@ -665,6 +674,11 @@ export class Spacegrid {
     return this._subscribe({ event_id: eventId }, handlers);
   }
 
+  /** @type {Declared["watchSeatMap"]} */
+  watchSeatMap(eventId, handlers) {
+    return this._subscribe({ event_id: eventId, compact: true }, handlers);
+  }
+
   /** Watches what concerns the caller alone, such as wallets; see `OwnHandlers`. @type {Declared["watchOwn"]} */
   watchOwn(handlers) {
     return this._subscribe({ topic: "own" }, handlers);
@@ -948,7 +962,7 @@ export class Spacegrid {
       id: subscription.requestId,
       ...subscription.topic,
       ...(subscription.cursor === null ? {} : { from: subscription.cursor, epoch: subscription.epoch }),
-      updates_per_s: subscription.handlers.updatesPerS,
+      updates_per_s: subscription.updatesPerS,
     });
   }
 

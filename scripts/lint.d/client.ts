@@ -45,9 +45,9 @@ type Answer<Operation> = Operation extends {
   : unknown;
 export const answers = (sent: { [Path in keyof Answers]: Answer<paths[Path]> }): Answers => sent;
 
-type Events = declared.AuctionEvents & declared.EventEvents & Pick<declared.ClientEvents, "goodbye">;
+type Events = declared.AuctionEvents & declared.SeatMapEvents & Pick<declared.ClientEvents, "goodbye">;
 export const events = (sent: { [Name in keyof Events]: Schemas[`${Name}_message`]["data"] }): Events => sent;
 
 type Watched = { auction_id: string } | { event_id: string } | { topic: "own" | "desk" };
 type Snapshots = Extract<Schemas["snapshot_message"], Watched>["data"];
-export const snapshots = (sent: Snapshots): declared.Auction | declared.EventSnapshot | Wallets | DeskNow => sent;
+export const snapshots = (sent: Snapshots): declared.Auction | declared.EventSnapshot | declared.CompactSnapshot | Wallets | DeskNow => sent;

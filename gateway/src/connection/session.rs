@@ -477,7 +477,8 @@ impl Session {
         // State updates were skipped while the queue was not empty. Catch up now, after the queued events.
         while let Some(topic) = self.outlet.behind() {
             took = true;
-            match self.shared.hub.catch_up(topic, &self.outlet) {
+            let key = (self.caller.user, self.connection_id);
+            match self.shared.hub.catch_up(topic, key, &self.outlet) {
                 Some(update) => self.socket.push_text(&update),
                 None => {
                     // The hub no longer has the topic, so the client must resync.

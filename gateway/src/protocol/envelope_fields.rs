@@ -60,6 +60,7 @@ fields! {
     from: Text<'a> = "from" "a cursor, as a string",
     epoch: Text<'a> = "epoch" "a string",
     updates_per_s: UpdatesPerS = "updates_per_s" "a number",
+    compact: &'a RawValue = "compact" "JSON",
     token: Text<'a> = "token" "a string",
     topic: Text<'a> = "topic" "a string",
     topic_id: Uuid = "topic_id" "a UUID",

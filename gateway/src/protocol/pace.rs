@@ -19,6 +19,8 @@ pub enum Pace {
     Immediate,
     /// Only the latest state, at the interval with this index in [`UPDATE_INTERVALS_MS`].
     Merged(usize),
+    /// Like `Merged`, in the compact form of a state topic. The topic may skip intervals under load.
+    Compact(usize),
 }
 
 /// The update rate that a client requests.
@@ -40,16 +42,31 @@ impl UpdatesPerS {
 
 impl Pace {
     /// The number of paces.
-    pub const COUNT: usize = 1 + UPDATE_INTERVALS_MS.len();
+    pub const COUNT: usize = 1 + 2 * UPDATE_INTERVALS_MS.len();
 
     /// Every pace, in index order.
     pub fn all() -> impl Iterator<Item = Self> {
-        std::iter::once(Self::Immediate).chain(Self::merged())
+        let compact = (0..UPDATE_INTERVALS_MS.len()).map(Self::Compact);
+        std::iter::once(Self::Immediate)
+            .chain(Self::merged())
+            .chain(compact)
     }
 
-    /// Every pace that merges updates.
+    /// Every pace at which a stream topic merges updates.
     pub(crate) fn merged() -> impl Iterator<Item = Self> {
         (0..UPDATE_INTERVALS_MS.len()).map(Self::Merged)
+    }
+
+    /// This rate with the compact form.
+    pub(super) const fn compact(self) -> Self {
+        match self {
+            Self::Immediate => Self::Compact(0),
+            Self::Merged(index) | Self::Compact(index) => Self::Compact(index),
+        }
+    }
+
+    pub const fn is_compact(self) -> bool {
+        matches!(self, Self::Compact(_))
     }
 
     /// The index in a table of all paces.
@@ -57,6 +74,7 @@ impl Pace {
         match self {
             Self::Immediate => 0,
             Self::Merged(index) => 1 + index,
+            Self::Compact(index) => 1 + UPDATE_INTERVALS_MS.len() + index,
         }
     }
 
@@ -64,12 +82,16 @@ impl Pace {
     pub(crate) fn interval_ms(self) -> Option<u64> {
         match self {
             Self::Immediate => None,
-            Self::Merged(index) => UPDATE_INTERVALS_MS.get(index).copied(),
+            Self::Merged(index) | Self::Compact(index) => UPDATE_INTERVALS_MS.get(index).copied(),
         }
     }
 
     /// The effective pace for state updates, which are never sent more often than every `state_interval_ms`.
     pub fn for_state_updates(self, state_interval_ms: u64) -> Self {
+        if let Self::Compact(index) = self {
+            let fastest = UPDATE_INTERVALS_MS.partition_point(|ms| *ms < state_interval_ms);
+            return Self::Compact(fastest.clamp(index, UPDATE_INTERVALS_MS.len() - 1));
+        }
         match self.interval_ms() {
             Some(interval_ms) if interval_ms > state_interval_ms => self,
             _ => Self::Immediate,
@@ -111,5 +133,9 @@ mod tests {
         assert_eq!(twice_a_second.for_state_updates(200), twice_a_second);
         assert_eq!(twice_a_second.for_state_updates(500), Pace::Immediate);
         assert_eq!(Pace::Immediate.for_state_updates(200), Pace::Immediate);
+        for (gateway_ms, index) in [(200, 1), (600, 2), (60_000, 4)] {
+            let pace = twice_a_second.compact().for_state_updates(gateway_ms);
+            assert_eq!(pace, Pace::Compact(index));
+        }
     }
 }

@@ -30,7 +30,7 @@ const BATCH_CALLS_MAX: usize = 256;
 
 /// The fields of an envelope that are never a call's own.
 const ENVELOPE_FIELDS: [&str; 6] = ["type", "id", "key", "traceparent", "data", "calls"];
-const SUBSCRIPTION_FIELDS: [&str; 8] = [
+const SUBSCRIPTION_FIELDS: [&str; 9] = [
     "auction_id",
     "event_id",
     "topic",
@@ -39,6 +39,7 @@ const SUBSCRIPTION_FIELDS: [&str; 8] = [
     "from",
     "epoch",
     "updates_per_s",
+    "compact",
 ];
 
 /// The operation that a message requests.
@@ -222,10 +223,7 @@ impl<'a> Fields<'a> {
                 entity: self.entity()?.map(Box::new),
                 from: self.from.take().map(Text::into_string),
                 epoch: self.epoch.take().map(Text::into_string),
-                pace: self
-                    .updates_per_s
-                    .take()
-                    .map_or(Ok(Pace::default()), UpdatesPerS::pace)?,
+                pace: self.pace()?,
             },
             "unsubscribe" => Request::Unsubscribe {
                 topic: self.checked_topic(message, table)?,
@@ -257,6 +255,18 @@ impl<'a> Fields<'a> {
                 })
             }
         })
+    }
+
+    fn pace(&self) -> Result<Pace, String> {
+        let pace = self
+            .updates_per_s
+            .map_or(Ok(Pace::default()), UpdatesPerS::pace)?;
+        // Only an event's seats have a compact form.
+        match self.event_id.and(self.compact).map(RawValue::get) {
+            None | Some("false") => Ok(pace),
+            Some("true") => Ok(pace.compact()),
+            Some(_) => Err("`compact` must be true or false".to_owned()),
+        }
     }
 
     fn is_space_topic(&self) -> bool {

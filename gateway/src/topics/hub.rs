@@ -163,8 +163,8 @@ impl Hub {
     }
 
     /// One message with all changes that a slow subscriber has missed.
-    pub fn catch_up(&self, topic: Topic, outlet: &Outlet) -> Option<Bytes> {
-        self.registry_of(topic.id()).catch_up(topic, outlet)
+    pub fn catch_up(&self, topic: Topic, key: SubscriberKey, outlet: &Outlet) -> Option<Bytes> {
+        self.registry_of(topic.id()).catch_up(topic, key, outlet)
     }
 
     pub fn unregister(&self, topic: Topic, key: SubscriberKey) {

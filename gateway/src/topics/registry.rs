@@ -181,9 +181,9 @@ impl Registry {
         (&mut **self.states.get_mut(&topic)? as &mut dyn Any).downcast_mut()
     }
 
-    pub fn catch_up(&self, topic: Topic, outlet: &Outlet) -> Option<Bytes> {
+    pub fn catch_up(&self, topic: Topic, key: SubscriberKey, outlet: &Outlet) -> Option<Bytes> {
         let state = self.states.get(&topic)?;
-        state.catch_up(topic, outlet, (self.cursor(), &self.epoch))
+        state.catch_up(topic, (key, outlet), (self.cursor(), &self.epoch))
     }
 
     pub fn unregister(&mut self, topic: Topic, key: SubscriberKey) {

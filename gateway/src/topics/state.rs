@@ -10,7 +10,7 @@ use processing_unit::AnyChange;
 
 use super::outlet::Outlet;
 use super::registry::Dispatch;
-use super::subscribers::Subscribers;
+use super::subscribers::{SubscriberKey, Subscribers};
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 
@@ -21,9 +21,14 @@ pub trait StateTopic: Any + Debug + Send {
     /// Returns a message that must not wait for the next update, if the change causes one.
     fn apply(&mut self, topic: Topic, change: &dyn AnyChange, cursor: Cursor) -> Option<Dispatch>;
 
-    /// The update for the subscribers of one pace, if they need one. `Pending` while the state is loading.
+    /// The update for the subscribers of one pace, if they need one. `Pending` postpones it by one interval.
     fn update(&mut self, topic: Topic, pace: Pace, at: (Cursor, &str)) -> Poll<Option<Bytes>>;
 
     /// One update with all that a slow subscriber has missed.
-    fn catch_up(&self, topic: Topic, outlet: &Outlet, at: (Cursor, &str)) -> Option<Bytes>;
+    fn catch_up(
+        &self,
+        topic: Topic,
+        subscriber: (SubscriberKey, &Outlet),
+        at: (Cursor, &str),
+    ) -> Option<Bytes>;
 }

@@ -58,9 +58,15 @@ impl Subscribers {
     }
 
     pub fn contains(&self, key: &SubscriberKey) -> bool {
-        self.groups
-            .iter()
-            .any(|group| group.outlets.contains_key(key))
+        self.pace_of(key).is_some()
+    }
+
+    pub fn pace_of(&self, key: &SubscriberKey) -> Option<Pace> {
+        Pace::all().find(|pace| self.groups[pace.index()].outlets.contains_key(key))
+    }
+
+    pub fn count(&self, pace: Pace) -> usize {
+        self.groups[pace.index()].outlets.len()
     }
 
     pub(super) fn idle_since(&self) -> Option<Instant> {

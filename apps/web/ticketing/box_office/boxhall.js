@@ -1,5 +1,5 @@
 /** The event's hall for staff: seat names and seat pickers, kept in sync with the layout and the seat states. */
-/** @import { EventEvents, Subscription } from "../../../../client/npm/spacegrid.js" */
+/** @import { Subscription } from "../../../../client/npm/spacegrid.js" */
 /** @import { Hall, Seat } from "../hall/venue.js" */
 import { eventId, stand } from "./boxstand.js";
 import { HallPicker } from "../hall/hallpicker.js";
@@ -33,14 +33,9 @@ async function load() {
   pickers.forEach((picker) => picker.show(hall));
   // Resubscribe, because a newly drawn plan needs a snapshot of the seat states.
   watching?.close();
-  watching = grid.watchEvent(eventId, {
-    onSnapshot: (data) => pickers.forEach((picker) => picker.setStates(data.sections)),
-    onEvent: (type, data) => {
-      if (type === "seats_changed") {
-        const { seats } = /** @type {EventEvents["seats_changed"]} */ (data);
-        pickers.forEach((picker) => picker.changeSeats(seats));
-      }
-    },
+  watching = grid.watchSeatMap(eventId, {
+    onSnapshot: (data) => pickers.forEach((picker) => picker.view.setStates(data.sections)),
+    onEvent: (type, data) => pickers.forEach((picker) => picker.view.takeEvent(type, data)),
   });
 }
 

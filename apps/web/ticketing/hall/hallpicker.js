@@ -1,5 +1,4 @@
 /** A seat picker for organisers and staff: the buyers' view of the hall, with selection by seat, row or section. */
-/** @import { SeatState } from "../../../../client/npm/spacegrid.js" */
 /** @import { Hall, Seat } from "./venue.js" */
 /**
  * @typedef {object} Options
@@ -70,16 +69,6 @@ export class HallPicker {
     if (this.labels.size < before) {
       this.options.onChange?.(this.selected);
     }
-  }
-
-  /** @param {{name: string, states: string}[]} sections from a snapshot */
-  setStates(sections) {
-    this.view.setStates(sections);
-  }
-
-  /** @param {[label: string, state: SeatState][]} seats */
-  changeSeats(seats) {
-    this.view.changeSeats(seats);
   }
 
   /** Sets the selection without calling `onChange`. @param {string[]} labels */

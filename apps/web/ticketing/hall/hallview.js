@@ -5,7 +5,7 @@
 /**
  * @import { HallList } from "./halllist.js"
  * @import { Kind, Mark, Sign } from "./seatmarks.js"
- * @import { Money, SeatState } from "../../../../client/npm/spacegrid.js"
+ * @import { Money, SeatMapEvents, SeatState } from "../../../../client/npm/spacegrid.js"
  * @import { Hall, Seat, Section } from "./venue.js"
  * @typedef {object} Options
  * @property {(seats: Seat[]) => void} [onPick] selects or deselects the seats; if omitted, the hall is read-only
@@ -20,11 +20,12 @@ import { locale, t } from "../../common/language.js";
 import { announce, make, say, show } from "../../common/elements.js";
 import { show as money, sum } from "../../common/money.js";
 import { failureText } from "../../common/refusals.js";
+import { lettersOf, unpack } from "./packedseats.js";
 import { SeatMap } from "./seatmap.js";
 import { darkTheme, markOf, priceColour } from "./seatmarks.js";
 import { KIND_WORDS, priceWords, rowWords, seatsWords, SIGN_WORDS, signWords } from "./seatwords.js";
 import { StandingAreas } from "../shop/standing.js";
-import { pricesOf, Venue } from "./venue.js";
+import { LETTERS, pricesOf, Venue } from "./venue.js";
 
 const ZOOM_STEP = 1.6;
 const LEGEND_PX = 20;
@@ -39,7 +40,7 @@ export class HallView {
   /** @param {HTMLElement} element @param {Options} options */
   constructor(element, options) {
     this.options = options;
-    /** The last snapshot. `changes` holds the updates since then. @type {{name: string, states: string}[]} */
+    /** The last snapshot. `changes` holds the updates since then. @type {{name: string, states: string[]}[]} */
     this.states = [];
     /** @type {Map<string, SeatState>} */
     this.changes = new Map();
@@ -120,9 +121,9 @@ export class HallView {
     this.update();
   }
 
-  /** Replaces all seat states, encoded as one character per seat. @param {{name: string, states: string}[]} sections */
+  /** Replaces all seat states. @param {{name: string, states?: string, packed?: string}[]} sections from a snapshot */
   setStates(sections) {
-    this.states = sections;
+    this.states = sections.map((section) => ({ name: section.name, states: lettersOf(section) }));
     this.changes.clear();
     this.takeStates();
     this.update();
@@ -135,6 +136,19 @@ export class HallView {
       const seat = venue.seat(label);
       seat && venue.set(seat, state);
     });
+  }
+
+  /** Applies a subscription's event if it is about seats, and returns their states. @param {string} type @param {unknown} data */
+  takeEvent(type, data) {
+    const seats = type === "seats_changed" ? /** @type {SeatMapEvents["seats_changed"]} */ (data).seats : [];
+    for (const [index, packed] of type === "seats_packed" ? /** @type {SeatMapEvents["seats_packed"]} */ (data).sections : []) {
+      // A section that the last snapshot lacks comes with the next one.
+      const { name, states } = this.states[index] ?? { name: "", states: [] };
+      const known = this.venue.named.get(name)?.seats ?? [];
+      unpack(packed, states).forEach((position) => known[position] && seats.push([known[position].label, LETTERS[states[position]]]));
+    }
+    seats.length > 0 && this.changeSeats(seats);
+    return seats;
   }
 
   /** Applies state changes, and remembers them even for seats that exist only in the hall's next version. @param {[label: string, state: SeatState][]} seats */

@@ -32,7 +32,7 @@ const PRICE_GROUPS_MAX = 4;
 const SEATS_MAX = 200_000;
 
 /** @type {Record<string, SeatState>} */
-const LETTERS = { a: "available", h: "held", s: "sold" };
+export const LETTERS = { a: "available", h: "held", s: "sold" };
 
 /** As labels have the name of a row or a seat. @param {string} name */
 const spelt = (name) => name.replaceAll("-", "\u2010");
@@ -160,7 +160,7 @@ export class Venue {
   /**
    * All seats of a section anew, one letter each. Of another version of the hall there may be more or fewer: new seats come last, and free.
    * @param {string} name
-   * @param {string} letters
+   * @param {string[]} letters
    */
   setSection(name, letters) {
     this.named.get(name)?.seats.forEach((seat, place) => this.set(seat, LETTERS[letters[place] ?? "a"] ?? "sold"));

@@ -3,7 +3,6 @@
  * @import { SeatChange } from "../../../../client/npm/calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
  * @import { Area } from "./organiserstanding.js"
- * @import { EventEvents } from "../../../../client/npm/spacegrid.js"
  * @import { Seat } from "../hall/venue.js"
  */
 import { beside, choiceField, folded, moneyField, wholeField } from "../../common/fields.js";
@@ -53,9 +52,9 @@ export class HallPart {
     this.element = make("div", { class: "stack" }, hall, this.areasPart, make("div", { class: "card" }, this.addingPart()), make("div", { class: "card" }, this.replacingPart()));
     show(this.areasPart, false);
     this.showSelection();
-    grid.watchEvent(event.id, {
-      onSnapshot: ({ sections }) => this.picker.setStates(sections),
-      onEvent: (type, data) => type === "seats_changed" && this.picker.changeSeats(/** @type {EventEvents["seats_changed"]} */ (data).seats),
+    grid.watchSeatMap(event.id, {
+      onSnapshot: ({ sections }) => this.picker.view.setStates(sections),
+      onEvent: (type, data) => this.picker.view.takeEvent(type, data),
       onError: sayProblem,
     });
     this.follow();

@@ -5,7 +5,7 @@
 /**
  * @import { PhasePrices, SaleRules, Show } from "../../../../client/npm/calls.js"
  * @import { WaitingRoom } from "./queue.js"
- * @import { EventDescription, EventEvents, EventLayout, EventSnapshot } from "../../../../client/npm/spacegrid.js"
+ * @import { CompactSnapshot, EventDescription, EventLayout, EventSnapshot, SeatMapEvents } from "../../../../client/npm/spacegrid.js"
  */
 import { t } from "../../common/language.js";
 import { askAddress } from "../../desk/about.js";
@@ -22,6 +22,8 @@ const LAYOUT_DEADLINE_MS = 60_000;
 const LAYOUT_SPREAD_MS = 2_000;
 const LAYOUT_AGAIN_MS = 5_000;
 const TICK_MS = 250;
+/** The rate of seat updates in a hidden tab and in the waiting room, where no seat can be chosen. */
+const IDLE_UPDATES_PER_S = 0.2;
 
 const eventId = idInAddress();
 at("ask").href = askAddress({ kind: "event", id: eventId });
@@ -31,7 +33,7 @@ let event = null;
 let told;
 /** @type {EventLayout | null} */
 let layout = null;
-/** @type {EventSnapshot | null} */
+/** @type {CompactSnapshot | EventSnapshot | null} */
 let snapshot = null;
 let isReadingLayout = false;
 /** The version of the hall that is drawn, and its landmarks. */
@@ -63,10 +65,15 @@ function showTitle() {
   setTitle([queue?.titleMark, event?.name ?? t("Tickets")].filter(Boolean).join(" "));
 }
 
+function setPace() {
+  seatUpdates.setPace(document.hidden || queue?.isClosed ? IDLE_UPDATES_PER_S : undefined);
+}
+
 async function loadQueue() {
   const onChange = () => {
     basket.admit(!queue?.isClosed, queue?.place?.pass);
     show(at("map-closed"), Boolean(queue?.isClosed));
+    setPace();
     showTitle();
   };
   try {
@@ -150,8 +157,8 @@ function showHall() {
   const before = { total: basket.choice.total, count: basket.picked.size };
   if (version !== drawn) {
     drawn = version;
-    // A gateway of an older build names prices with the states only.
-    const prices = new Map(snapshot.sections.map(({ name, price }) => [name, price]));
+    // A gateway of an older build has no prices in its layout.
+    const prices = new Map(event?.sections.map(({ name, price }) => [name, price]));
     const sections = layout.sections.map((section) => ({ ...section, price: section.price ?? prices.get(section.name) }));
     hall.show({ sections, landmarks, currency: snapshot.currency });
     basket.hallChanged();
@@ -250,7 +257,7 @@ async function takeRules(rules) {
   }
 }
 
-/** @param {EventSnapshot} data */
+/** @param {CompactSnapshot | EventSnapshot} data */
 function takeSnapshot(data) {
   snapshot = data;
   hall.setStates(data.sections);
@@ -263,13 +270,8 @@ function takeSnapshot(data) {
   }
 }
 
-/** @type {{[Type in keyof EventEvents]: (data: EventEvents[Type]) => void}} */
+/** @type {{[Type in keyof SeatMapEvents]?: (data: SeatMapEvents[Type]) => void}} */
 const EVENTS = {
-  seats_changed: ({ seats }) => {
-    hall.changeSeats(seats);
-    seats.forEach(([label, state]) => basket.seatChanged(label, state));
-    showCounts();
-  },
   hold_expired: (data) => basket.holdExpired(data.hold_id),
   queue_position: (data) => queue?.changed(data),
   admitted: (data) => queue?.changed({ state: "admitted", ...data }),
@@ -306,9 +308,13 @@ grid.watchShow(eventId, {
     showHall();
   },
 });
-grid.watchEvent(eventId, {
+const seatUpdates = grid.watchSeatMap(eventId, {
   onSnapshot: takeSnapshot,
-  onEvent: (type, data) => EVENTS[type]?.(data),
+  onEvent: (type, data) => {
+    hall.takeEvent(type, data).forEach(([label, state]) => basket.seatChanged(label, state));
+    showCounts();
+    EVENTS[type]?.(data);
+  },
   onError: (error) => {
     if (error.code !== "not_found" && error.code !== "bad_request") {
       complain(error);
@@ -316,3 +322,5 @@ grid.watchEvent(eventId, {
     show(at("loading"), false);
   },
 });
+document.addEventListener("visibilitychange", setPace);
+setPace();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use app_rules::ticketing::box_office::{NewEvent, SeatIndex, SeatStates};
 
-use super::layout::EventLayout;
+use super::layout::{EventLayout, SectionLayout};
 use crate::convert;
 use crate::protocol::view::{EventSnapshotData, SeatsChangedData, SectionSnapshot, SectionUpdate};
 
@@ -174,6 +174,12 @@ impl Board {
         }
     }
 
+    /// One character for each seat of a section of this board's layout.
+    pub(super) fn states_of(&self, section: &SectionLayout) -> String {
+        let parts = section.parts.iter();
+        parts.map(|part| &self.states[part.clone()]).collect()
+    }
+
     /// The payload of a `snapshot` message.
     pub(crate) fn snapshot(&self) -> EventSnapshotData<'_> {
         let sections = self.layout.sections.iter().zip(&self.counts);
@@ -181,17 +187,14 @@ impl Board {
             name: &self.layout.name,
             currency: self.layout.currency.code(),
             sections: sections
-                .map(|(section, counts)| {
-                    let parts = section.parts.iter();
-                    SectionSnapshot {
-                        name: &section.name,
-                        price: convert::money(section.price, self.layout.currency),
-                        total: counts.available + counts.held + counts.sold,
-                        available: counts.available,
-                        held: counts.held,
-                        sold: counts.sold,
-                        states: parts.map(|part| &self.states[part.clone()]).collect(),
-                    }
+                .map(|(section, counts)| SectionSnapshot {
+                    name: &section.name,
+                    price: convert::money(section.price, self.layout.currency),
+                    total: counts.available + counts.held + counts.sold,
+                    available: counts.available,
+                    held: counts.held,
+                    sold: counts.sold,
+                    states: self.states_of(section),
                 })
                 .collect(),
         }

@@ -8,10 +8,12 @@ use app_rules::{Currency, UserId};
 use bytes::Bytes;
 use gateway::convert::now;
 use gateway::protocol::message::{self, SubscribedHead};
+use gateway::protocol::pace::Pace;
 use grid_core::Cursor;
 use uuid::Uuid;
 
 use super::board::{Board, MissedChanges};
+use super::compact;
 use super::layout::EventLayout;
 use crate::auctions::events::auction_event;
 use crate::protocol::view::HoldExpiredData;
@@ -75,9 +77,14 @@ pub(crate) fn unseen_message(
     event_id: Uuid,
     board: &Board,
     unseen: &MissedChanges,
+    pace: Pace,
     (cursor, epoch): (Cursor, &str),
 ) -> Bytes {
     match unseen {
+        MissedChanges::Seats(seats) if pace.is_compact() => {
+            let (topic, update) = (event_topic(event_id), compact::update(board, seats));
+            message::topic("seats_packed", topic, &update, Some(cursor), None)
+        }
         MissedChanges::Seats(seats) => seats_message(event_id, board, seats, cursor, None),
         MissedChanges::Everything => {
             let head = SubscribedHead {
@@ -86,8 +93,21 @@ pub(crate) fn unseen_message(
                 epoch,
                 updates_per_s: None,
             };
-            message::snapshot(head, &board.snapshot(), cursor, now().as_millis())
+            snapshot_message(head, board, pace, cursor)
         }
+    }
+}
+
+/// An event's snapshot, in the form for this pace.
+pub(super) fn snapshot_message(
+    head: SubscribedHead<'_>,
+    board: &Board,
+    pace: Pace,
+    cursor: Cursor,
+) -> Bytes {
+    match pace.is_compact() {
+        true => message::snapshot(head, &compact::snapshot(board), cursor, now().as_millis()),
+        false => message::snapshot(head, &board.snapshot(), cursor, now().as_millis()),
     }
 }
 

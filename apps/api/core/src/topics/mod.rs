@@ -2,6 +2,7 @@
 
 mod board;
 mod codec;
+pub mod compact;
 mod drafts;
 mod expired_holds;
 #[cfg(test)]

@@ -14,9 +14,11 @@ use gateway::topics::subscribers::{SubscriberKey, Subscribers};
 use gateway::topics::subscription::{Delivery, IfSlow};
 use grid_core::Cursor;
 use processing_unit::AnyChange;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::board::{Board, MissedChanges};
+use super::compact::pause_after;
 use super::messages::unseen_message;
 use super::seats::{EventTopic, Expiry, LoadedHall, NoBoard, ReplayedChanges};
 use crate::topics::table::event_topic;
@@ -44,7 +46,7 @@ pub(super) fn event_since(
     registry: &Registry,
     event_id: Uuid,
     from: Cursor,
-    user: UserId,
+    (user, pace): (UserId, Pace),
 ) -> Option<(Vec<Bytes>, Cursor)> {
     let topic = registry.state::<EventTopic>(event_topic(event_id))?;
     let current = board_cursor(registry, topic);
@@ -55,7 +57,7 @@ pub(super) fn event_since(
     let (unseen, mut messages) = topic.since(from, user, registry.cursor().index)?;
     let board = topic.board.as_ref()?;
     if let Some(unseen) = unseen {
-        let update = unseen_message(event_id, board, &unseen, (current, &registry.epoch));
+        let update = unseen_message(event_id, board, &unseen, pace, (current, &registry.epoch));
         messages.insert(0, update);
     }
     Some((messages, current))
@@ -129,16 +131,29 @@ impl StateTopic for EventTopic {
         let Some(board) = &self.board else {
             return Poll::Pending;
         };
+        let (paused_until, now) = (&mut self.paused_until[pace.index()], Instant::now());
+        if paused_until.is_some_and(|until| now < until) {
+            return Poll::Pending;
+        }
         let since = std::mem::replace(&mut self.delivered[pace.index()], at.0.index);
         let unseen = board.unseen_since(since);
-        Poll::Ready(unseen.map(|unseen| unseen_message(topic.id(), board, &unseen, at)))
+        let message = unseen.map(|unseen| unseen_message(topic.id(), board, &unseen, pace, at));
+        if let Some(message) = message.as_ref().filter(|_| pace.is_compact()) {
+            *paused_until = Some(now + pause_after(message.len(), self.subscribers.count(pace)));
+        }
+        Poll::Ready(message)
     }
 
-    fn catch_up(&self, topic: Topic, outlet: &Outlet, at: (Cursor, &str)) -> Option<Bytes> {
-        let board = self.board.as_ref()?;
+    fn catch_up(
+        &self,
+        topic: Topic,
+        (key, outlet): (SubscriberKey, &Outlet),
+        at: (Cursor, &str),
+    ) -> Option<Bytes> {
+        let (board, pace) = (self.board.as_ref()?, self.subscribers.pace_of(&key)?);
         let unseen = board.unseen_since(outlet.catch_up(topic, at.0)?);
         let unseen = unseen.unwrap_or_else(|| MissedChanges::Seats([].into()));
-        Some(unseen_message(topic.id(), board, &unseen, at))
+        Some(unseen_message(topic.id(), board, &unseen, pace, at))
     }
 }
 
@@ -161,6 +176,10 @@ mod tests {
 
     fn at(index: u64) -> Cursor {
         Cursor::after_entry(PartitionId(0), index)
+    }
+
+    fn resume(registry: &Registry, from: Cursor, user: UserId) -> Option<(Vec<Bytes>, Cursor)> {
+        event_since(registry, ID, from, (user, Pace::Immediate))
     }
 
     fn received(registry: &mut Registry, outlet: &Outlet) -> Vec<Value> {
@@ -197,12 +216,35 @@ mod tests {
         assert_eq!(messages[0]["data"]["seats"], json!([["A-3-1", "held"]]));
 
         let read = |json: &[u8]| serde_json::from_slice::<Value>(json).expect("JSON");
-        let late = registry.catch_up(event_topic(ID), &slow).expect("behind");
+        let late = registry
+            .catch_up(event_topic(ID), (BEN, 2), &slow)
+            .expect("behind");
         assert_eq!(first_states(&read(&late)), "haahh");
-        let (back, _) = event_since(&registry, ID, at(1), BEN).expect("known");
+        let (back, _) = resume(&registry, at(1), BEN).expect("known");
         assert_eq!(first_states(&read(&back[0])), "haahh");
-        let (back, _) = event_since(&registry, ID, at(2), BEN).expect("known");
+        let (back, _) = resume(&registry, at(2), BEN).expect("known");
         assert_eq!(read(&back[0])["type"], "seats_changed");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_compact_subscriber_misses_nothing_during_a_pause_or_when_slow() {
+        let mut registry = Registry::new(PartitionId(0), "epoch", &AppCodec);
+        let (ben, pace) = (outlet(), Pace::Compact(0));
+        register_event(&mut registry, ID, ((BEN, 1), pace), Arc::clone(&ben));
+        load_board(&mut registry, ID, loaded("aaaaa", at(0))).expect("complete");
+        for (index, seat) in [(1, 0), (2, 4)] {
+            registry.dispatch(&batch(index, vec![held(seat)]));
+            registry.publish(pace);
+        }
+        assert_eq!(registry.dispatches.len(), 1);
+        assert!(registry.pending().eq([pace]));
+        tokio::time::advance(std::time::Duration::from_secs(1)).await;
+        registry.publish(pace);
+        deliver(&mut registry);
+        assert_eq!(taken(&ben)[0]["data"], json!({"sections": [[0, "A"]]}));
+        let late = registry.catch_up(event_topic(ID), (BEN, 1), &ben);
+        let late: Value = serde_json::from_slice(&late.expect("behind")).expect("JSON");
+        assert_eq!(late["data"], json!({"sections": [[1, "C"]]}));
     }
 
     #[test]
@@ -220,7 +262,7 @@ mod tests {
             "A-3-1"
         );
         let update = registry
-            .catch_up(event_topic(ID), &anna)
+            .catch_up(event_topic(ID), (ANNA, 1), &anna)
             .expect("after her hold");
         let update = serde_json::from_slice(&update).expect("JSON");
         assert_eq!(first_states(&update), "saaah");
@@ -296,22 +338,18 @@ mod tests {
     fn a_resuming_buyer_gets_the_seat_changes_and_the_expired_hold() {
         let mut registry = Registry::new(PartitionId(0), "epoch", &AppCodec);
         let (from, _) = register_event(&mut registry, ID, at_once(BEN, 1), outlet());
-        assert_eq!(event_since(&registry, ID, from, ANNA), None, "no board yet");
+        assert_eq!(resume(&registry, from, ANNA), None, "no board yet");
         load_board(&mut registry, ID, loaded("aaaaa", from)).expect("complete");
         registry.dispatch(&batch(1, vec![held(0), held(1)]));
         registry.dispatch(&batch(2, vec![expired(0)]));
-        let (messages, upto) = event_since(&registry, ID, from, ANNA).expect("known");
+        let (messages, upto) = resume(&registry, from, ANNA).expect("known");
         assert_eq!((messages.len(), upto.index), (2, 2));
-        let (messages, _) = event_since(&registry, ID, from, BEN).expect("known");
+        let (messages, _) = resume(&registry, from, BEN).expect("known");
         assert_eq!(messages.len(), 1);
-        let (messages, _) = event_since(&registry, ID, upto, BEN).expect("known");
+        let (messages, _) = resume(&registry, upto, BEN).expect("known");
         assert!(messages.is_empty());
         let ahead = Cursor::after_entry(PartitionId(0), 3);
-        assert_eq!(
-            event_since(&registry, ID, ahead, BEN),
-            None,
-            "seen elsewhere"
-        );
+        assert_eq!(resume(&registry, ahead, BEN), None, "seen elsewhere");
     }
 
     #[test]
@@ -333,14 +371,14 @@ mod tests {
             }
         };
         backfill_event(&mut registry, ID, past(), at(20));
-        assert_eq!(event_since(&registry, ID, at(5), ANNA), None, "21 and 22");
+        assert_eq!(resume(&registry, at(5), ANNA), None, "21 and 22");
         registry.dispatch(&batch(21, vec![held(4)]));
         registry.dispatch(&batch(22, vec![]));
-        let (messages, upto) = event_since(&registry, ID, at(5), ANNA).expect("known");
+        let (messages, upto) = resume(&registry, at(5), ANNA).expect("known");
         assert_eq!((messages.len(), upto.index), (2, 22));
         let update: Value = serde_json::from_slice(&messages[0]).expect("JSON");
         let seats = update["data"]["seats"].as_array().expect("seats");
         assert_eq!(seats.len(), 2, "{update}");
-        assert_eq!(event_since(&registry, ID, at(4), ANNA), None);
+        assert_eq!(resume(&registry, at(4), ANNA), None);
     }
 }

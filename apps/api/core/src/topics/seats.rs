@@ -8,6 +8,7 @@ use bytes::Bytes;
 use gateway::protocol::pace::Pace;
 use gateway::topics::subscribers::Subscribers;
 use grid_core::Cursor;
+use tokio::time::Instant;
 
 use super::board::{Board, MissedChanges};
 use super::expired_holds::ExpiredHolds;
@@ -32,6 +33,8 @@ pub(super) struct EventTopic {
     pub(super) subscribers: Subscribers,
     /// For each pace, the index up to which its subscribers have been sent every change.
     pub(super) delivered: [u64; Pace::COUNT],
+    /// For each compact pace, the earliest time of its next update.
+    pub(super) paused_until: [Option<Instant>; Pace::COUNT],
     expired: ExpiredHolds,
 }
 
@@ -96,6 +99,7 @@ impl EventTopic {
             hall_at: 0,
             subscribers: Subscribers::default(),
             delivered: [position; Pace::COUNT],
+            paused_until: [None; Pace::COUNT],
             expired: ExpiredHolds::after(position),
         }
     }

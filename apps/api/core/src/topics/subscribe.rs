@@ -33,7 +33,7 @@ use super::board::Board;
 use super::codec::{AppCodec, edited_draft};
 use super::expired_holds::ExpiredHolds;
 use super::layout::EventLayout;
-use super::messages::{hold_expired_message, unseen_message};
+use super::messages::{hold_expired_message, snapshot_message, unseen_message};
 use super::seat_boards::{backfill_event, event_since, load_board, register_event, with_board};
 use super::seats::{LoadedHall, NoBoard, ReplayedChanges};
 use super::table::{self, auction_topic, current_state, event_topic};
@@ -230,10 +230,7 @@ impl AppTopics {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
         };
-        let read = |board: &Board, cursor: Cursor| {
-            let snapshot = message::snapshot(head, &board.snapshot(), cursor, now().as_millis());
-            (snapshot, cursor)
-        };
+        let read = |board: &Board, cursor| (snapshot_message(head, board, pace, cursor), cursor);
         let read = with_board(&hub.registry_of(id), id, read);
         let (snapshot, live_after) = read.map_err(no_board)?;
         messages.push(snapshot);
@@ -253,9 +250,9 @@ impl AppTopics {
         subscriber: &Subscriber,
     ) -> Result<MissedMessages, ReplayError> {
         let from = seen.upto;
-        let user = subscriber.user();
+        let (user, pace) = (subscriber.user(), subscriber.pace);
         let known = || {
-            let known = event_since(&hub.registry_of(id), id, from, user)?;
+            let known = event_since(&hub.registry_of(id), id, from, (user, pace))?;
             hub.metrics.resumed(ResumedFrom::Gateway);
             Some(known)
         };
@@ -296,7 +293,7 @@ impl AppTopics {
             hub.metrics.resumed(ResumedFrom::Grid);
             // The message has the seats' current states but the replay's cursor. Later changes follow as live events.
             let (unseen, at) = (past.unseen(), (replayed_to, self.grid.epoch.as_str()));
-            let show = |board: &Board, _| Some(unseen_message(id, board, &unseen?, at));
+            let show = |board: &Board, _| Some(unseen_message(id, board, &unseen?, pace, at));
             let mut registry = hub.registry_of(id);
             let update = with_board(&registry, id, show);
             let update = update.map_err(|missing| ReplayError::Retryable(no_board(missing)))?;

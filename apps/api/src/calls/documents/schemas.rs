@@ -8,6 +8,7 @@ use app_api_core::protocol::view::{
     SeatsChangedData,
 };
 use app_api_core::protocol::waiting::{PassView, PositionData};
+use app_api_core::topics::compact::{CompactSnapshotData, SeatsPackedData};
 use app_api_core::topics::table::TOPIC_KINDS;
 use gateway::calls::{cached, partial};
 use gateway::protocol::schema::{SchemaFn, describe};
@@ -92,6 +93,10 @@ impl ApiSchemas {
             (
                 Topic::By("event_id"),
                 output_schema(describe::<EventSnapshotData<'_>>),
+            ),
+            (
+                Topic::By("event_id"),
+                output_schema(describe::<CompactSnapshotData<'_>>),
             ),
         ];
         for declared in TOPIC_KINDS {
@@ -196,6 +201,13 @@ fn of_auctions_and_events(output_schema: &mut impl FnMut(SchemaFn) -> Value) -> 
             &["cursor"],
             "Merged seat changes: at most one message every 200 ms, with the latest states.",
             output_schema(describe::<SeatsChangedData<'_>>),
+        ),
+        event(
+            "seats_packed",
+            "event_id",
+            &["cursor"],
+            "Replaces `seats_changed` for subscribers with `compact`.",
+            output_schema(describe::<SeatsPackedData>),
         ),
         event(
             "hold_expired",

@@ -187,7 +187,10 @@ impl SchemaChecker {
             json!({"type": "hold_seats", "event_id": event, "section": section,
                    "quantity": 2, "best_available": true, "key": section})
         };
+        let compact = json!({"type": "subscribe", "event_id": event, "compact": true});
+        self.send(&mut client, compact).await;
         let held = self.send(&mut client, hold("A")).await;
+        self.expect_message(&mut client, "seats_packed").await;
         let confirm = json!({"type": "confirm_hold", "event_id": event, "key": "c",
                              "hold_id": held["data"]["hold_id"], "payment_reference": "p"});
         let sold = self.send(&mut client, confirm).await;

@@ -134,3 +134,37 @@ async fn seat_updates_arrive_at_the_requested_pace() {
     assert_eq!(held, seats, "each once");
     grid.stop().await;
 }
+
+#[tokio::test]
+async fn a_compact_subscription_changes_its_pace_and_form_from_its_cursor() {
+    let grid = Grid::start().await;
+    let event = grid.event(60).await;
+    let mut client = grid.connect(person(1)).await;
+    let mut subscribe = json!({"type": "subscribe", "event_id": event, "compact": "yes"});
+    client.expect_error(subscribe.clone(), "bad_request").await;
+    subscribe["compact"] = json!(true);
+    let snapshot = client.request(subscribe.clone()).await;
+    assert_eq!(
+        snapshot["data"]["sections"][0],
+        json!({"name": "A", "packed": ""})
+    );
+    let hold = json!({"type": "hold_seats", "event_id": event, "seats": ["A-2-1"]});
+    client.data(hold).await;
+    let packed = json!({"sections": [[0, "3C"]]});
+    assert_eq!(client.expect_type("seats_packed").await["data"], packed);
+
+    subscribe["from"] = snapshot["cursor"].clone();
+    subscribe["updates_per_s"] = json!(RARELY);
+    assert_eq!(
+        client.request(subscribe.clone()).await["updates_per_s"],
+        RARELY
+    );
+    assert_eq!(client.expect().await["data"], packed);
+    subscribe["compact"] = json!(false);
+    client.request(subscribe).await;
+    assert_eq!(
+        client.expect().await["data"]["seats"],
+        json!([["A-2-1", "held"]])
+    );
+    grid.stop().await;
+}

@@ -217,7 +217,9 @@ fn a_slow_watcher_gets_one_update_about_all_it_missed() {
     delivered(&mut registry, 3, expired(1));
     assert_eq!(taken(&ben).len(), 1, "the first waits in its queue");
     assert_eq!(ben.behind(), Some(event_topic(ID)));
-    let merged = registry.catch_up(event_topic(ID), &ben).expect("behind");
+    let merged = registry
+        .catch_up(event_topic(ID), (BEN, 1), &ben)
+        .expect("behind");
     let merged: Value = serde_json::from_slice(&merged).expect("JSON");
     assert_eq!(merged["data"]["seats"], json!([["A-1-2", "available"]]));
     assert_eq!(merged["cursor"], "0:3:4294967295");
