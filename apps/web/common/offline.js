@@ -9,6 +9,8 @@ const worker = self;
 const PAGE = new URL(worker.registration.scope).pathname;
 const KEPT_AS = `spacegrid.${PAGE.slice(1)}`;
 const ALSO = new URL(location.href).searchParams.get("also") ?? "";
+/** Pages have their English texts inline, and never load this file. */
+const ENGLISH = "/web/languages/en.json";
 /** Network timeout, after which the cached response is served. */
 const PATIENCE_MS = 3_000;
 
@@ -18,7 +20,7 @@ async function keep(page) {
   const named = (await page.clone().text()).match(/\/web\/[\w./-]+\?v=\w+/g) ?? [];
   // If the page has named its translation file, skip the other languages.
   const isNeeded = (/** @type {string} */ file) => ALSO === "" || !file.includes(".json?") || file.split("?")[0] === ALSO.split("?")[0];
-  const all = new Set([PAGE, "/v1/login", ...named.filter(isNeeded)].map((path) => new URL(path, location.origin).href));
+  const all = new Set([PAGE, "/v1/login", ...named.filter(isNeeded).filter((file) => !file.startsWith(ENGLISH))].map((path) => new URL(path, location.origin).href));
   await cache.addAll([...all].slice(1));
   await cache.put(PAGE, page);
   const old = (await cache.keys()).filter(({ url }) => !all.has(url));
@@ -38,7 +40,7 @@ async function freshOrKept(asked, address) {
   return Promise.race([asked.then((answer) => (answer.status >= 500 ? old : answer), () => old), late]);
 }
 
-worker.addEventListener("install", (/** @type {any} */ event) => event.waitUntil(fetch(PAGE).then(keep).then(() => worker.skipWaiting())));
+worker.addEventListener("install", (/** @type {any} */ event) => event.waitUntil(fetch(PAGE, { cache: "force-cache" }).then(keep).then(() => worker.skipWaiting())));
 worker.addEventListener("fetch", (/** @type {any} */ event) => {
   const { request } = event;
   const { pathname } = new URL(request.url);

@@ -15,16 +15,19 @@ const rowKinds = new Map();
 const readings = new Map();
 
 /** Reads an event's seating plan once, for `eventSeatName`. If that fails, all places are named as seats in rows. @param {string} eventId */
-export function learnRows(eventId) {
-  const reading = readings.get(eventId) ?? readRows(eventId);
+export const learnRows = (eventId) => learnRowsAt(eventId, undefined);
+
+/** Like `learnRows`. With the hall's version, the browser's cache can serve the plan. @param {string} eventId @param {number | undefined} version */
+export function learnRowsAt(eventId, version) {
+  const reading = readings.get(eventId) ?? readRows(eventId, version === undefined ? "" : `?version=${version}`);
   readings.set(eventId, reading);
   return reading;
 }
 
-/** @param {string} eventId */
-async function readRows(eventId) {
+/** @param {string} eventId @param {string} query */
+async function readRows(eventId, query) {
   /** @type {{sections: {name: string, standing?: boolean, rows?: {name: string, standing?: boolean, table?: boolean}[]}[]} | null} */
-  const layout = await grid.get(`/v1/events/${eventId}/layout`, { deadlineMs: LAYOUT_DEADLINE_MS }).catch(() => null);
+  const layout = await grid.get(`/v1/events/${eventId}/layout${query}`, { deadlineMs: LAYOUT_DEADLINE_MS }).catch(() => null);
   /** @type {Map<string, RowKind>} */
   const kinds = new Map();
   for (const { name, standing, rows = [] } of layout?.sections ?? []) {

@@ -21,6 +21,8 @@ const LAYOUT_DEADLINE_MS = 60_000;
 /** All who watch hear of an edit at once: they ask for the hall over so long. */
 const LAYOUT_SPREAD_MS = 2_000;
 const LAYOUT_AGAIN_MS = 5_000;
+/** A cached description of the event may lack a rescheduling that is younger than this. */
+const RECENT_MOVE_MS = 60_000;
 const TICK_MS = 250;
 /** The rate of seat updates in a hidden tab and in the waiting room, where no seat can be chosen. */
 const IDLE_UPDATES_PER_S = 0.2;
@@ -141,6 +143,10 @@ async function showRest(now) {
 
 /** Draws the hall and its prices, where what is known of them fits together. */
 function showHall() {
+  // With its version in the URL, a cache can serve the layout.
+  if (!layout && (told !== undefined || event?.show)) {
+    void readLayout(0);
+  }
   if (told === undefined || !layout || !snapshot) {
     return;
   }
@@ -179,7 +185,8 @@ async function readLayout(afterMs) {
   isReadingLayout = true;
   afterMs > 0 && (await new Promise((done) => setTimeout(done, afterMs)));
   try {
-    layout = await grid.get(`/v1/events/${eventId}/layout${told ? `?version=${told.hall_version}` : ""}`, { deadlineMs: LAYOUT_DEADLINE_MS });
+    const known = told ?? event?.show;
+    layout = await grid.get(`/v1/events/${eventId}/layout${known ? `?version=${known.hall_version}` : ""}`, { deadlineMs: LAYOUT_DEADLINE_MS });
     isReadingLayout = false;
     showHall();
   } catch (error) {
@@ -226,10 +233,10 @@ function takeShow(edited) {
 }
 
 /** Returns whether there is such an event. */
-async function readEvent() {
+async function readEvent(query = "") {
   try {
     /** @type {EventDescription} */
-    const read = await grid.get(`/v1/events/${eventId}`);
+    const read = await grid.get(`/v1/events/${eventId}${query}`);
     event = { ...read, off_sale_at: read.show?.off_sale_at, ...(told && told.version > (read.show?.version ?? 0) ? termsOf(told) : {}) };
   } catch (error) {
     say(at("missing"), "error", codeOf(error) === "bad_request" ? t("This event was not found.") : failureText(error));
@@ -238,6 +245,7 @@ async function readEvent() {
     return false;
   }
   showEvent();
+  showHall();
   if (event.waiting_room && !isCancelled && !queue) {
     void loadQueue();
   }
@@ -246,14 +254,16 @@ async function readEvent() {
 
 /** Takes in that the event is cancelled, moved or told by other clocks. @param {SaleRules | null} rules */
 async function takeRules(rules) {
+  const isFirst = saleRules === null;
   saleRules = rules ?? {};
   if (rules?.cancelled) {
     showCancelled(rules.cancelled.reason);
   }
   const timing = [rules?.moved?.at, rules?.time_zone].filter(Boolean).join(" ");
-  if (timing !== shownTiming && (await readEvent())) {
+  const isJustMoved = rules?.moved && grid.serverNow() - Date.parse(rules.moved.at) < RECENT_MOVE_MS;
+  const isShown = (await firstRead) && isFirst && !isJustMoved && (!rules?.time_zone || rules.time_zone === event?.time_zone);
+  if (isShown || (timing !== shownTiming && (await readEvent()))) {
     shownTiming = timing;
-    showHall();
   }
 }
 
@@ -266,7 +276,7 @@ function takeSnapshot(data) {
     // Of all who watch, only those ask who have something to lose.
     hall.map.marks.size > 0 && void basket.askWhose();
   } else {
-    layout ? showHall() : void readLayout(0);
+    showHall();
   }
 }
 
@@ -278,7 +288,6 @@ const EVENTS = {
 };
 
 startPage();
-void readLayout(0);
 hall.box.append(at("loading"));
 hall.tools.prepend(at("map-head"));
 at("best-form").addEventListener("submit", (submit) => {
@@ -290,7 +299,7 @@ at("best-form").addEventListener("submit", (submit) => {
   }
 });
 setInterval(tick, TICK_MS);
-void readEvent();
+const firstRead = readEvent("?read=stale");
 void basket.load();
 grid.watchRules(eventId, {
   onSnapshot: takeRules,

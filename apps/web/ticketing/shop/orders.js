@@ -6,7 +6,7 @@
 /** @typedef {{tickets: Ticket[], orders: Order[], offers: Offer[], isPartial: boolean}} Holdings */
 /** @typedef {{order: Order, name: string, hasInvoice: boolean}} Named an order, its event's name, and whether it has or can have an invoice */
 import { onNews } from "../../accounts/bell.js";
-import { offerCode, readPerson } from "../../accounts/buyer.js";
+import { offerCode } from "../../accounts/buyer.js";
 import { PaymentPage } from "./checkout.js";
 import { confirmLatest, notePaid, setBuyer } from "./confirmation.js";
 import { attempt } from "../../accounts/forms.js";
@@ -15,7 +15,7 @@ import { t } from "../../common/language.js";
 import { earlierNumbers } from "../../accounts/numbers.js";
 import { isOpen, offersOf, showOffers } from "../../accounts/offers.js";
 import { at, announce, Countdown, duration, failureText, grid, make, onOld, say, sayForNow, show, spokenDuration, startPage, watchOwn } from "../../common/page.js";
-import { eventSeatName, learnRows, offerNumber } from "../../payments/paying.js";
+import { eventSeatName, learnRows, learnRowsAt, offerNumber } from "../../payments/paying.js";
 import { pocketOf } from "./pocket.js";
 import { isGone, isWaiting, pastRow, stageNews, waitingRow } from "./purchases.js";
 import { withTerms } from "./returning.js";
@@ -40,6 +40,10 @@ const paymentPage = new PaymentPage((text) => say(at("said"), "error", text));
 const orders = paymentPage.heard;
 /** @type {Map<string, Promise<[EventDescription, SaleRules]>>} */
 const events = new Map();
+/** Profiles and transfer offers, by client and name. @type {Map<Spacegrid, Map<string, Promise<any>>>} */
+const responses = new Map();
+/** Events whose rules changed while the page was open, which the gateway's cache may not show yet. @type {Set<string>} */
+const edited = new Set();
 /** Each show is fetched once, to learn whether it offers invoices. @type {Map<string, Promise<Show | null>>} */
 const shows = new Map();
 /** By order ID, the client for the user ID that owns the order. @type {Map<string, Spacegrid>} */
@@ -60,13 +64,33 @@ let looks = 0;
 let shownAs = "";
 let isStopped = false;
 
-/** An event's description and sale rules, cached. @param {string} id */
+/**
+ * Reads once until `responses` is cleared, or again after a failure.
+ * @template T
+ * @param {Spacegrid} client @param {string} name @param {() => Promise<T>} read @returns {Promise<T>}
+ */
+function once(client, name, read) {
+  /** @type {Map<string, Promise<any>>} */
+  const own = responses.get(client) ?? new Map();
+  const response = own.get(name) ?? read();
+  responses.set(client, own.set(name, response));
+  response.catch(() => own.delete(name));
+  return response;
+}
+
+/** An event's description and sale rules, cached. @param {string} id @returns {Promise<[EventDescription, SaleRules]>} */
 function eventOf(id) {
-  const known = events.get(id) ?? Promise.all([grid.get(`/v1/events/${id}?read=stale`), grid.get(`/v1/sales/rules?event_id=${id}`)]);
+  const known = events.get(id) ?? Promise.all([grid.get(`/v1/events/${id}${edited.has(id) ? "" : "?read=stale"}`), grid.get(`/v1/sales/rules?event_id=${id}`)]);
   events.set(id, known);
   known.catch(() => events.delete(id));
   return known;
 }
+
+/** @param {Spacegrid} client @returns {Promise<Person>} */
+const profileOf = (client) => once(client, "person", () => client.get("/v1/person"));
+
+/** @param {Order} order */
+const learnRowsOf = async ({ event_id: id }) => learnRowsAt(id, (await eventOf(id))[0].show?.hall_version);
 
 /** @param {EventDescription} event */
 function showOf({ event_id: id, show: card }) {
@@ -88,8 +112,8 @@ async function holdingsOf(client) {
     client.get(`/v1/me/tickets?limit=${LIST_LIMIT}`),
     isTold ? { orders: [...orders.values()] } : client.get("/v1/orders"),
     // Tickets are still shown if these two requests fail.
-    client.get("/v1/person").catch(() => ({})),
-    isByLink() ? [] : offersOf(client).catch(() => []),
+    profileOf(client).catch(() => ({})),
+    isByLink() ? [] : once(client, "offers", () => offersOf(client)).catch(() => []),
   ]);
   own.orders.forEach((order) => owners.set(order.order_id, client));
   const whole = tickets.items.map((ticket) => {
@@ -217,19 +241,22 @@ function draw(outings, past, all, isPartial) {
 function watchRules({ event: { event_id: id } }) {
   if (!watched.has(id) && watched.size < WATCHED_MAX && !isByLink()) {
     watched.add(id);
-    grid.watchRules(id, { onEvent: lookSoon });
+    const onEvent = () => {
+      edited.add(id);
+      lookSoon();
+    };
+    grid.watchRules(id, { onEvent });
   }
 }
 
 async function look() {
   looks += 1;
   const [number, owner] = [looks, await ownName()];
-  seen.forEach((id) => events.delete(id));
   const holdings = await allHoldings();
   const unreachable = await unreachableEvents(holdings, owner);
   unreachable.forEach((id) => seen.delete(id));
   holdings.orders = holdings.orders.filter((order) => !unreachable.has(order.event_id));
-  const [ever, all] = await Promise.all([outingsOf(holdings), named(holdings.orders), ...holdings.orders.filter(isWaiting).map((order) => learnRows(order.event_id))]);
+  const [ever, all] = await Promise.all([outingsOf(holdings), named(holdings.orders), ...holdings.orders.filter(isWaiting).map(learnRowsOf)]);
   if (number !== looks) {
     return;
   }
@@ -252,15 +279,29 @@ async function failed(error) {
   lookIn(READ_PERIOD_MS);
 }
 
+function forgetResponses() {
+  responses.clear();
+  seen.forEach((id) => events.delete(id));
+}
+
 /** @param {number} ms */
 function lookIn(ms) {
   clearTimeout(looking);
   const isWanted = () => !isStopped && (ms === LOOK_AFTER_MS || !document.hidden);
-  looking = setTimeout(() => isWanted() && void look().catch(failed), ms);
+  looking = setTimeout(() => {
+    ms === LOOK_AFTER_MS || forgetResponses();
+    isWanted() && void look().catch(failed);
+  }, ms);
 }
 
 /** Schedules a debounced refresh. */
 function lookSoon() {
+  forgetResponses();
+  lookAtTickets();
+}
+
+/** Like `lookSoon`, but keeps the events, profiles and offers that the page has read. */
+function lookAtTickets() {
   // Discard a refresh in flight, which may have missed the change.
   looks += 1;
   lookIn(LOOK_AFTER_MS);
@@ -273,16 +314,18 @@ function take(order) {
   if (before !== undefined && before !== order.stage && !order.replaced_by) {
     order.stage === "paid" && notePaid(order);
     sayForNow(at("said"), ...stageNews(order));
+    lookAtTickets();
+  } else {
+    events.delete(order.event_id);
+    lookSoon();
   }
-  events.delete(order.event_id);
-  lookSoon();
 }
 
 /** Has the server check open payments with the provider now, so that a buyer back from paying need not wait for the next poll. */
 function lookAgain() {
   const open = [...orders.values()].filter((order) => order.stage === "open");
   open.forEach(({ event_id, order_id }) => void grid.call("look_again", { event_id, order_id }).catch(() => {}));
-  lookSoon();
+  looks === 0 ? lookAtTickets() : lookSoon();
 }
 
 /** Shows the payments of archived events. They come from the database, so they are loaded only on request. */
@@ -304,7 +347,8 @@ function watch() {
       // The message may still say that the ticket was offered.
       say(at("said"), "info", "");
     }
-    lookSoon();
+    // The order's own change has announced new tickets.
+    kind === "tickets_ready" || lookSoon();
   });
   watchOwn({
     onSnapshot: (own) => {
@@ -359,11 +403,11 @@ async function start() {
     const mail = person.mail ?? person.new_mail ?? "";
     say(at("mail-unknown"), "error", person.mail_unknown ? t("We could not deliver our email to {mail}. Please check the address for typos.", { mail }) : "");
   };
-  readPerson().then(showPerson, () => {
+  profileOf(grid).then(showPerson, () => {
     // Tickets are still shown if the profile fails to load.
   });
   if (isByLink()) {
-    lookSoon();
+    lookAtTickets();
   } else {
     watch();
   }

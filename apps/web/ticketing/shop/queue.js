@@ -129,7 +129,7 @@ export class WaitingRoom {
   async load() {
     const path = `/v1/events/${this.eventId}`;
     try {
-      [this.room, this.place] = await Promise.all([grid.get(`${path}/waiting-room`), this.findPlace(`${path}/queue`)]);
+      [this.room, this.place] = await Promise.all([grid.get(`${path}/waiting-room?read=stale`), this.findPlace(`${path}/queue`)]);
       this.showAll();
       if (this.isAlive) {
         // This connection is told from now on how it goes on.
