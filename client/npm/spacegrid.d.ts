@@ -674,6 +674,8 @@ export class Spacegrid {
   joinQueue(eventId: string, options?: CommandOptions): Promise<QueuePlace>;
   leaveQueue(eventId: string, options?: CommandOptions): Promise<Record<string, never>>;
   authenticate(token: string): Promise<void>;
+  /** Replaces the connection after an anonymous visitor has logged in. Subscriptions resume from their cursors. */
+  reconnect(): void;
   ticketPicture(ticketId: string, options?: RequestOptions): Promise<string>;
   /** Gets one of the caller's tickets as a printable PDF. */
   ticketPage(ticketId: string, options?: RequestOptions): Promise<Blob>;

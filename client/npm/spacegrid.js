@@ -549,6 +549,8 @@ export class Spacegrid {
     /** @type {number | null} */
     this._retryAfterMs = null;
     this._retryTimer = 0;
+    /** Counts the calls of `_connect`, so that `reconnect` can supersede one that still waits for its ticket. */
+    this._connects = 0;
     this._isClosed = false;
     /** Whether every second counts: then silence is noticed within 5 s instead of half a minute. */
     this.isUrgent = false;
@@ -646,6 +648,15 @@ export class Spacegrid {
         }
       });
     });
+  }
+
+  /** @type {Declared["reconnect"]} */
+  reconnect() {
+    if (this._status !== "idle" && !this._isClosed) {
+      clearTimeout(this._retryTimer);
+      this._drop()?.close(1000);
+      void this._connect();
+    }
   }
 
   /** Closes for good: open requests fail with {@link Aborted}. */
@@ -1093,6 +1104,7 @@ export class Spacegrid {
   }
 
   async _connect() {
+    const number = ++this._connects;
     this._setStatus("connecting");
     let socket;
     try {
@@ -1103,7 +1115,7 @@ export class Spacegrid {
       const address = `${url.replace(/^http/, "ws")}/v1/ws${text ? `?${text}` : ""}`;
       socket = new this._WebSocket(address, [SUBPROTOCOL]);
     } catch (error) {
-      if (!this._isClosed) {
+      if (!this._isClosed && number === this._connects) {
         if (error instanceof Unauthenticated) {
           // A request that was already sent may have run, so it waits for its deadline or for a valid token.
           [...this._waiting.values()].filter((waiting) => !waiting.doubt.isRaised).forEach((waiting) => waiting.fail(error));
@@ -1113,7 +1125,7 @@ export class Spacegrid {
       }
       return;
     }
-    if (this._isClosed) {
+    if (this._isClosed || number !== this._connects) {
       socket.close();
       return;
     }

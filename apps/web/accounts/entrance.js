@@ -1,9 +1,9 @@
-/** The account part of the login page: login, registration, password reset, and login links from emails. */
+/** The account part of the login form: login, registration, password reset, and login links from emails. */
 /** @typedef {"log_in" | "register" | "forgotten"} Purpose */
 /** @typedef {{who: string, purpose: Purpose, name?: string, consent?: string, path: string, until: number}} Asked a pending request for a one-time code */
 import { askCode, logIn, logInAfresh } from "./accounts.js";
 import { attempt, filled, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
-import { comeBackTo, goBack, wayBack } from "./identity.js";
+import { comeBackTo, wayBack } from "./identity.js";
 import { t } from "../common/language.js";
 import { consentField } from "./loginsteps.js";
 import { at, say, show } from "../common/page.js";
@@ -20,6 +20,7 @@ let link = "";
 let welcome = "";
 /** The checkbox of the registration form, if the operator has set terms. @type {ReturnType<typeof consentField> | undefined} */
 let consentBox;
+let onLoggedIn = () => {};
 
 /** @param {Asked | null} next */
 function remember(next) {
@@ -67,7 +68,7 @@ async function sendCode(who, purpose, name, consent) {
 
 function done() {
   remember(null);
-  goBack();
+  onLoggedIn();
 }
 
 const typedWho = () => filled(at("who"), t("Please enter your email address or username."));
@@ -130,8 +131,9 @@ function takeLink() {
   }
 }
 
-/** @param {{phone: boolean, consent?: {version: string, url: string}}} accounts the gateway's login options @param {string} text the intro text */
-export function offerAccounts({ phone, consent }, text) {
+/** @param {{phone: boolean, consent?: {version: string, url: string}}} accounts the gateway's login options @param {string} text the intro text @param {() => void} onDone */
+export function offerAccounts({ phone, consent }, text, onDone) {
+  onLoggedIn = onDone;
   welcome = text;
   if (consent) {
     consentBox = consentField(consent);

@@ -12,7 +12,7 @@
  * @import { Entered } from "../../../client/npm/calls.js"
  * @typedef {{token: string, startsAt: number, endsAt: number, refreshToken: string | null, isOfProvider: boolean,
  *   name: string, isOfAccount?: boolean}} Session times by the own clock
- * @typedef {(what: "renewed" | "ending" | "ended" | "named", token: string) => void} SessionListener
+ * @typedef {(what: "began" | "renewed" | "ending" | "ended" | "named", token: string) => void} SessionListener
  */
 import { bearer, Spacegrid, SpacegridError, trusted } from "../../../client/npm/spacegrid.js";
 import { claimsOf, LoginFailed, OpenId } from "./openid.js";
@@ -121,9 +121,13 @@ export function start(tokens) {
 /** Takes the login of an account. @param {Entered} entered @param {{name?: string, isOfProvider?: boolean}} [more] */
 export function startAccount(entered, more = {}) {
   const before = hasAccount() && userOf(session) === entered.user ? session : null;
+  const isRenewal = session !== null;
   enter({ ...sessionOf(entered, before), name: before?.name ?? "", isOfProvider: session?.isOfProvider ?? false, ...more, isOfAccount: true });
-  tell("renewed");
+  isRenewal && tell("renewed");
 }
+
+/** Notifies the session's listeners with `began`: an anonymous visitor has logged in, and stays on this page. */
+export const announceLogin = () => tell("began");
 
 /** @param {Session | null} one */
 const userOf = (one) => claimsOf(one?.token ?? "")?.sub;

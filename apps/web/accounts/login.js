@@ -5,31 +5,19 @@
 /** @import { Tokens } from "./openid.js" */
 /** @import { Login } from "../../../client/npm/spacegrid.js" */
 import { logInLinked } from "./accounts.js";
-import { offerAccounts } from "./entrance.js";
-import { attempt, filled, onSubmit } from "./forms.js";
-import { comeBackTo, description, goBack, isOwnToken, start, takeWish } from "./identity.js";
+import { attempt } from "./forms.js";
+import { comeBackTo, description, goBack, isOwnToken, takeWish } from "./identity.js";
 import { t } from "../common/language.js";
+import { offerLogin, startChecked } from "./loginform.js";
 import { LoginFailed, OpenId } from "./openid.js";
-import { at, codeOf, say, show, startPage } from "../common/page.js";
+import { at, codeOf, say, startPage } from "../common/page.js";
 import { PageClient } from "../common/partial.js";
-import { bearer, Spacegrid } from "../../../client/npm/spacegrid.js";
 
 const message = at("login-message");
 const nobody = new PageClient();
 
 /** Sends the visitor back with a login, once the gateway has taken its token. @param {Tokens} tokens */
-async function enter(tokens) {
-  const tried = new Spacegrid({ identity: bearer(async () => tokens.access_token) });
-  try {
-    await tried.get("/v1/me/holds?limit=1", { partial: true });
-  } catch (error) {
-    throw codeOf(error) === "unauthenticated" ? new LoginFailed(t("This login is not valid. It may have expired, or belong to another site.")) : error;
-  } finally {
-    tried.close();
-  }
-  start(tokens);
-  goBack();
-}
+const enter = (tokens) => startChecked(tokens).then(goBack);
 
 /** Lets in who has bought without an account and comes from a mail. @param {string} page @param {string | null} link */
 async function enterFromMail(page, link) {
@@ -75,38 +63,6 @@ function arrival(login, provider) {
   return provider && takeWish() && isOnlyWay ? () => provider.begin() : null;
 }
 
-/** @param {Login} login */
-function welcome({ mode, accounts, guests_may_watch: isPublic }) {
-  if (mode !== "trusted" && !isPublic) {
-    return t("You need to log in to use this site.");
-  }
-  if (accounts) {
-    return t("Create an account to see your tickets on every device.");
-  }
-  return mode === "trusted" ? t("This site does not require a login.") : t("Log in to buy tickets or place bids. You can browse without logging in.");
-}
-
-/** @param {Login} login @param {OpenId} [provider] */
-function offer(login, provider) {
-  if (provider) {
-    at("provider").textContent = t("Continue to {host}", { host: new URL(provider.address).host });
-    at("provider").classList.toggle("primary", !login.accounts);
-    at("provider").addEventListener("click", () => attempt(message, () => provider.begin()));
-  }
-  show(at("provider-part"), Boolean(provider));
-  at("guest").addEventListener("click", () => attempt(message, async () => enter(await nobody.post("/v1/guests", {}))));
-  show(at("guest-part"), login.guests_may_buy ?? false);
-  onSubmit(at("token-form"), message, () => enter({ access_token: filled(at("token"), t("Please paste a token.")) }));
-  // Beside other ways those who work here may still have one, such as people at a door.
-  show(at("token-part"), login.mode !== "trusted");
-  at("token-part").toggleAttribute("open", !provider && !login.accounts);
-  at("login-text").textContent = welcome(login);
-  if (login.accounts) {
-    offerAccounts(login.accounts, welcome(login));
-  }
-  at("main").setAttribute("aria-busy", "false");
-}
-
 async function main() {
   const login = await description();
   const provider = login.provider && new OpenId(login.provider);
@@ -120,7 +76,8 @@ async function main() {
     }
   }
   const failure = message.textContent ?? "";
-  offer(login, provider);
+  offerLogin(login, provider, goBack);
+  at("main").setAttribute("aria-busy", "false");
   say(message, "error", failure);
 }
 

@@ -1,10 +1,36 @@
 /** The user controls in the header (name, login, logout), and the login prompts for actions that need an identity. */
+/** @import { Login } from "../../../client/npm/spacegrid.js" */
 import { grid } from "../common/client.js";
 import { at, say, show } from "../common/elements.js";
 import { description, forget, goToLogin, hasAccount, hasLogin, isByLink, isKnown, isPassing, isStillLoggedIn, leave, logOut, offersAccounts, onSession, rename, rise, visitorName } from "./identity.js";
 import { t } from "../common/language.js";
 import { codeOf, failureText } from "../common/refusals.js";
 import { forgetTexts } from "../common/storage.js";
+
+/** Null once the page has had a user, whose data it may still show. @type {((login: Login) => Promise<boolean>) | null} */
+let loginDialog = null;
+
+/** Makes anonymous visitors log in by a dialog. The page must handle the session's `began`. @param {(login: Login) => Promise<boolean>} ask */
+export function useLoginDialog(ask) {
+  loginDialog = hasLogin() ? null : ask;
+}
+
+/** Opens the login dialog, or else leaves for the login page. Resolves to true after a login on this page. */
+async function logIn() {
+  const login = await description();
+  const hasForm = login.mode !== "trusted" && (login.guests_may_buy || login.accounts);
+  // The dialog's script may fail to load.
+  return loginDialog && hasForm ? loginDialog(login).catch(goToLogin) : goToLogin();
+}
+
+/** Repeats the click or the submission that needed a login. @param {Element} element */
+function repeat(element) {
+  if (element instanceof HTMLFormElement) {
+    element.requestSubmit();
+  } else if (element instanceof HTMLElement) {
+    element.click();
+  }
+}
 
 /** Whether the visitor is anonymous, so that the header shows only "Log in". */
 async function isStranger() {
@@ -28,7 +54,7 @@ async function showVisitor() {
 
 async function openVisitor() {
   if (await isStranger()) {
-    goToLogin();
+    await logIn();
   } else if (hasAccount()) {
     location.assign("/account");
   } else if (hasLogin()) {
@@ -90,28 +116,22 @@ function askLinksForCode() {
       }
       event.preventDefault();
       event.stopImmediatePropagation();
-      const goOn = (/** @type {boolean} */ isLet) => {
-        if (isLet && wanted instanceof HTMLFormElement) {
-          wanted.requestSubmit();
-        } else if (isLet && wanted instanceof HTMLElement) {
-          wanted.click();
-        }
-      };
-      letFurther().then(goOn, (error) => askToLogIn(failureText(error)));
+      letFurther().then((isLet) => isLet && repeat(wanted), (error) => askToLogIn(failureText(error)));
     };
     document.addEventListener(kind, ask, { capture: true });
   }
 }
 
-/** Guests have read-only access. Actions marked `data-person` send them to the login page, which returns here. */
+/** Guests have read-only access. Actions marked `data-person` ask them to log in first. */
 function sendGuestsToLogin() {
   document.querySelectorAll(".for-guests").forEach((hint) => show(hint, true));
   for (const kind of ["click", "submit"]) {
     const leave = (/** @type {Event} */ event) => {
-      if (event.target instanceof Element && event.target.closest(`[data-person="${kind}"]`)) {
+      const wanted = event.target instanceof Element && event.target.closest(`[data-person="${kind}"]`);
+      if (wanted && !hasLogin()) {
         event.preventDefault();
         event.stopImmediatePropagation();
-        goToLogin();
+        void logIn().then((isIn) => isIn === true && repeat(wanted));
       }
     };
     document.addEventListener(kind, leave, { capture: true });
@@ -126,7 +146,12 @@ function startSession() {
     void showVisitor();
   };
   onSession((what, token) => {
-    if (what === "renewed") {
+    if (what === "began") {
+      loginDialog = null;
+      grid.reconnect();
+      document.querySelectorAll(".for-guests").forEach((hint) => show(hint, false));
+      void showVisitor();
+    } else if (what === "renewed") {
       // If this fails, the next connection authenticates with the new token.
       grid.authenticate(token).catch(() => {});
     } else if (what === "named") {

@@ -3,7 +3,7 @@
 import { startBell } from "../accounts/bell.js";
 import { grid, overhearOwn, watchOwn } from "./client.js";
 import { at, make, show } from "./elements.js";
-import { description, hasAccount, hasLogin, hasRole, isKnown, isPassing, ownName } from "../accounts/identity.js";
+import { description, hasAccount, hasLogin, hasRole, isKnown, isPassing, onSession, ownName } from "../accounts/identity.js";
 import { chooseLanguage, language, languages, t } from "./language.js";
 import { store, stored, tab } from "./storage.js";
 
@@ -93,18 +93,24 @@ async function isOrganiser() {
   return isStaff;
 }
 
-export function startFrame() {
-  markWay();
+function showUserControls() {
   isOrganiser().then((isSo) => show(at("frame-organiser"), isSo), () => {
     // The next page load retries.
-  });
-  at("frame-languages").append(...languages.map(languageButton));
-  overhearOwn({
-    onSnapshot: (own) => countAnswers(own.requests ?? []),
-    onEvent: (type, data) => type === "own_request_changed" && countAnswers([/** @type {OwnRequestChanged} */ (data).request]),
   });
   if (hasAccount()) {
     show(at("bell"), true);
     watchOwn(startBell(grid, countNews));
   }
+}
+
+export function startFrame() {
+  markWay();
+  at("frame-languages").append(...languages.map(languageButton));
+  overhearOwn({
+    onSnapshot: (own) => countAnswers(own.requests ?? []),
+    onEvent: (type, data) => type === "own_request_changed" && countAnswers([/** @type {OwnRequestChanged} */ (data).request]),
+  });
+  showUserControls();
+  // Deferred until the anonymous connection is closed, which would reject the subscription.
+  onSession((what) => what === "began" && queueMicrotask(showUserControls));
 }

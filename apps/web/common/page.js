@@ -4,6 +4,7 @@
 import { grid } from "./client.js";
 import { announce, at, show } from "./elements.js";
 import { startFrame } from "./frame.js";
+import { onSession } from "../accounts/identity.js";
 import { locale, t } from "./language.js";
 import { hasIncompleteList, listEvents } from "./partial.js";
 import { startVisitor } from "../accounts/visitor.js";
@@ -129,6 +130,8 @@ function startBanner() {
       timer ||= setTimeout(() => tellOld(true), BANNER_AFTER_MS);
     }
   };
+  // The new connection after a login is no outage.
+  onSession((what) => (wasLive &&= what !== "began"));
   grid.on("live", look);
   grid.on("status", look);
   grid.on("subscriptions", ({ interrupted }) => {

@@ -282,8 +282,8 @@ async fn seats_are_bought_with_the_keyboard_alone() {
     let loaded = watcher.eval(LOADED).await;
     let (requests, bytes) = (loaded[0].as_u64(), loaded[1].as_u64());
     println!("a seat map of 20,000 seats: {requests:?} requests, {bytes:?} bytes");
-    // With the WebSocket, whose snapshot has a byte a seat, there may be 11 requests and 108 kB.
-    assert!(requests <= Some(10) && bytes <= Some(78_900), "{loaded}");
+    // The WebSocket comes on top, with a snapshot of at most a byte for three seats.
+    assert!(requests <= Some(10) && bytes <= Some(82_000), "{loaded}");
     buy(&grid, &browser, PHONE, "phone").await;
     watcher.until(&free("19,998")).await;
     buy_on_desktop(&grid, &browser).await;

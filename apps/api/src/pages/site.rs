@@ -150,7 +150,12 @@ impl Site {
     }
 
     fn build(&self, page: &Page) -> Files {
-        let (shell, main) = (self.folder.text("shell.html"), self.folder.text(&page.main));
+        let login_form = self.folder.text("loginform.html");
+        let main = self
+            .folder
+            .text(&page.main)
+            .replace("{{login_form}}", login_form);
+        let (shell, main) = (self.folder.text("shell.html"), main.as_str());
         let (mut files, owner) = (Files::default(), format!("{}_", page.name()));
         let read = |name: &str| self.folder.text(name);
         let joined = bundle(&page.script, &read);

@@ -84,12 +84,7 @@ export class Basket {
     description().then(
       (login) => {
         this.paysHere = login.pays_here ?? false;
-        if (hasAccount()) {
-          at("buyer-mail").readOnly = true;
-          at("buyer-hint").textContent = t("This is your account's email address. You can change it in your account.");
-        } else if (isPassing()) {
-          at("buyer-hint").textContent = t("Without an account, you need the link in our email to get back to your tickets after closing this tab.");
-        }
+        this.showBuyerHint();
         this.showAll();
       },
       () => {
@@ -120,6 +115,15 @@ export class Basket {
       }
     });
     this.showAll();
+  }
+
+  showBuyerHint() {
+    if (hasAccount()) {
+      at("buyer-mail").readOnly = true;
+      at("buyer-hint").textContent = t("This is your account's email address. You can change it in your account.");
+    } else if (isPassing()) {
+      at("buyer-hint").textContent = t("Without an account, you need the link in our email to get back to your tickets after closing this tab.");
+    }
   }
 
   /** Who only looks does without it. */

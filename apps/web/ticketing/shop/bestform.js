@@ -5,21 +5,28 @@ import { t } from "../../common/language.js";
 import { show as money, sum } from "../../common/money.js";
 import { at, make, Said, show } from "../../common/page.js";
 import { priceWords } from "../hall/seatwords.js";
+import { store, stored, tab } from "../../common/storage.js";
 import { pricesOf } from "../hall/venue.js";
 
 /** The most seats that one request can ask for. */
 const QUANTITY_MAX = 100;
+/** The form's values last as long as the tab, so that they survive a login at an identity provider. */
+const VALUES_AS = "spacegrid.best.";
+const FIELDS = /** @type {const} */ (["quantity", "wheelchairs", "section", "best-price"]);
 
 /** Replaces all options after the first, keeping the selected value if it still exists. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
-function offer(select, options) {
-  const { value } = select;
+function offer(select, options, value = select.value) {
   select.replaceChildren(select.options[0], ...options.map(([own, words]) => make("option", { value: own, selected: own === value }, words)));
 }
 
 export class BestForm {
-  /** @param {HallView} hall */
-  constructor(hall) {
+  /** @param {string} eventId @param {HallView} hall */
+  constructor(eventId, hall) {
     this.hall = hall;
+    /** The stored values, until the hall's sections and prices are offered. @type {Partial<Record<string, string>>} */
+    this.restored = stored(tab, VALUES_AS + eventId) ?? {};
+    [at("quantity"), at("wheelchairs")].forEach((field) => (field.value = this.restored[field.id] ?? field.value));
+    at("best-form").addEventListener("input", () => store(tab, VALUES_AS + eventId, Object.fromEntries(FIELDS.map((id) => [id, at(id).value]))));
     at("section").addEventListener("change", () => this.showPrices());
   }
 
@@ -33,14 +40,15 @@ export class BestForm {
   show() {
     const { venue, map } = this.hall;
     const sections = venue.sections.map(({ name, seats }) => [name, priceWords(pricesOf(seats).map(map.priceNow))]);
-    offer(at("section"), sections.filter(([, price]) => price !== "").map(([name, price]) => [name, `${name} · ${price}`]));
+    offer(at("section"), sections.filter(([, price]) => price !== "").map(([name, price]) => [name, `${name} · ${price}`]), this.restored.section);
     this.showPrices();
+    this.restored = {};
     show(at("wheelchairs-part"), [...venue.seats.values()].some((seat) => seat.accessible && seat.use === "on_sale"));
   }
 
   showPrices() {
     const { prices } = this;
-    offer(at("best-price"), prices.map((price) => [price.amount, money(this.hall.map.priceNow(price))]));
+    offer(at("best-price"), prices.map((price) => [price.amount, money(this.hall.map.priceNow(price))]), this.restored["best-price"]);
     show(at("best-price-part"), prices.length > 1);
   }
 

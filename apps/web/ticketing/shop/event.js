@@ -9,6 +9,8 @@
  */
 import { t } from "../../common/language.js";
 import { askAddress } from "../../desk/about.js";
+import { isPassing, onSession } from "../../accounts/identity.js";
+import { useLoginDialog } from "../../accounts/visitor.js";
 import { at, codeOf, failureText, grid, idInAddress, say, setTitle, show, startPage } from "../../common/page.js";
 import { hasEnded, when } from "../../common/times.js";
 import { Basket } from "./basket.js";
@@ -58,7 +60,7 @@ const hall = new HallView(at("hall"), {
   onPick: (seats) => basket.toggle(seats),
 });
 const basket = new Basket({ eventId, hall, onNotAdmitted: () => void loadQueue() });
-const best = new BestForm(hall);
+const best = new BestForm(eventId, hall);
 
 /** @param {unknown} error */
 const complain = (error) => say(at("missing"), "error", failureText(error));
@@ -288,6 +290,17 @@ const EVENTS = {
 };
 
 startPage();
+useLoginDialog(async (login) => (await import("../../accounts/logindialog.js")).askForLogin(login));
+onSession((what) => {
+  if (what === "began" && !event) {
+    // It may be a draft that this user can see.
+    location.reload();
+  } else if (what === "began") {
+    basket.showBuyerHint();
+    // A new guest has no holds or tickets.
+    isPassing() || void basket.load();
+  }
+});
 hall.box.append(at("loading"));
 hall.tools.prepend(at("map-head"));
 at("best-form").addEventListener("submit", (submit) => {

@@ -102,7 +102,8 @@ export class WaitingRoom {
     at("proof").addEventListener("toggle", () => this.lookForDraw());
     let wasCut = false;
     grid.on("status", ({ status }) => {
-      if (status === "open" && wasCut && this.room) {
+      // A pending `join` finds the place itself, and a read could overwrite its result.
+      if (status === "open" && wasCut && this.room && !at("queue-join").disabled) {
         void this.load();
       }
       wasCut = status !== "open";

@@ -179,7 +179,39 @@ async fn the_provider_leads_to_the_account_that_was_made_with_its_login() {
     click(&mut other, "#leave").await;
     other.until("location.pathname === '/login'").await;
     await_header(&mut other, "Log in").await;
+    log_in_and_join_on_the_events_page(&grid, &browser, sandbox).await;
     grid.stop().await;
+}
+
+/// The login dialog can be cancelled. After a login, the page joins the waiting room as the visitor had asked.
+async fn log_in_and_join_on_the_events_page(grid: &Grid, browser: &Browser, sandbox: &str) {
+    let event = sale(grid).await;
+    let room = format!("/v1/events/{event}/waiting-room");
+    offer(grid, &room, json!({"rate_per_minute": 6_000})).await;
+    let address = format!("{}/event/{event}", grid.gateway(0));
+    let mut page = browser.page(&address, PHONE).await;
+    await_header(&mut page, "Log in").await;
+    click(&mut page, "#visitor").await;
+    page.eval("void (document.getElementById('login-dialog').onclose = () => (globalThis.isClosed = true))").await;
+    click(&mut page, "#login-dialog[open] #login-cancel").await;
+    page.until("globalThis.isClosed").await;
+    click(&mut page, "#queue:not([hidden]) #queue-join").await;
+    let before = mail(sandbox, "is your login code").await;
+    fill(&mut page, "who", MAIL).await;
+    assert_usable(&mut page).await;
+    page.screenshot("login-phone-dialog.png").await;
+    click(&mut page, "#log-in").await;
+    let sent = wait_for("another code", async || {
+        let latest = mail(sandbox, "is your login code").await;
+        (latest["number"] != before["number"]).then_some(latest)
+    })
+    .await;
+    fill(&mut page, "login-code", &text(&sent["subject"])[..6]).await;
+    click(&mut page, "#prove").await;
+    page.until(&has_text("queue-state", "It is your turn"))
+        .await;
+    page.until("!document.getElementById('bell').hidden").await;
+    page.assert_clean();
 }
 
 /// A guest logs in at a provider of this kind, and holds seats with a refreshed token.
@@ -191,9 +223,12 @@ async fn buys_after_a_login_at(kind: Kind) {
     let address = format!("{}/event/{}", grid.gateway(0), sale(&grid).await);
     let mut page = browser.page(&address, PHONE).await;
     await_event_page(&mut page).await;
+    fill(&mut page, "quantity", "3").await;
+    fill(&mut page, "section", "Floor").await;
     enter_at(&mut page, "quantity").await;
     answer_provider(&mut page, &provider, "anna").await;
     page.until(&format!("location.href === '{address}'")).await;
+    page.until("['quantity', 'section'].map((id) => document.getElementById(id).value).join() === '3,Floor'").await;
     await_header(&mut page, "Anna").await;
     // A tab that was duplicated begins with a copy of the login.
     let mut duplicate = browser.tab(&page, &address).await;

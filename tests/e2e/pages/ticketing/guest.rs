@@ -26,9 +26,16 @@ async fn guest(browser: &Browser) -> Page {
     page
 }
 
-/// Buys two seats, and closes the tab as soon as the provider has taken the payment. Returns the sandbox's URL.
-async fn buy_and_close(mut page: Page, sale: &str) -> String {
-    page.eval(&format!("location.assign({sale:?})")).await;
+/// The paths that the page has fetched more than once. The browser itself may fetch the icon again for the manifest.
+const FETCHED_TWICE: &str =
+    "performance.getEntriesByType('resource').map((one) => new URL(one.name).pathname)
+    .filter((path, index, all) => all.indexOf(path) < index && !path.endsWith('.svg'))";
+
+/// Buys two seats with a login on the event's page, and closes the tab as soon as the provider has taken the payment. Returns the
+/// sandbox's URL.
+async fn buy_and_close(browser: &Browser, sale: &str) -> String {
+    let mut page = browser.page(&format!("{SITE}{sale}"), PHONE).await;
+    page.set_time_zone("Asia/Tokyo").await;
     await_event_page(&mut page).await;
     page.tab_to("seats").await;
     page.press("PageDown").await;
@@ -39,8 +46,14 @@ async fn buy_and_close(mut page: Page, sale: &str) -> String {
     page.until(&shows("#picked li", 2)).await;
     page.screenshot("guest-1-seats.png").await;
     assert_usable(&mut page).await;
+    let loaded_at = page.eval("performance.timeOrigin").await;
     click(&mut page, "#hold").await;
+    click(&mut page, "#login-dialog[open] #guest").await;
     page.until(&shows("#held li", 2)).await;
+    page.until(&has_text("available", "10 of 12")).await;
+    assert_eq!(page.eval("performance.timeOrigin").await, loaded_at);
+    assert_eq!(page.eval(FETCHED_TWICE).await, json!([]));
+    page.assert_clean();
     fill(&mut page, "buyer-name", NAME).await;
     // With the invisible characters that a copy from a right-to-left page adds.
     fill(&mut page, "buyer-mail", &format!("\u{200f}{MAIL}\u{200b}")).await;
@@ -77,6 +90,7 @@ async fn follow_emailed_link(browser: &Browser, link: &str) -> Page {
     phone
         .until("document.getElementById('events').textContent.includes('your time')")
         .await;
+    assert_eq!(phone.eval(FETCHED_TWICE).await, json!([]));
     phone.screenshot("guest-3-tickets.png").await;
     assert_usable(&mut phone).await;
     phone
@@ -181,8 +195,7 @@ async fn a_guest_who_closes_the_payment_tab_gets_tickets_by_email_and_both_are_c
         }),
     );
     let event = text(&made.await["event_id"]).to_owned();
-    let buyer = guest(&browser).await;
-    let sandbox = buy_and_close(buyer, &format!("/event/{event}")).await;
+    let sandbox = buy_and_close(&browser, &format!("/event/{event}")).await;
 
     let ready = mail(&sandbox, "Your tickets for Oum Kalthoum").await;
     assert_eq!(
