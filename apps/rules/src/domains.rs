@@ -208,7 +208,9 @@ macro_rules! states {
                 } else if self.auctions.next_deadline() == due {
                     self.auctions.fire_next(context);
                 } else if self.sales.next_deadline() == due {
-                    self.sales.fire_next(context);
+                    if let Some(hold) = self.sales.fire_next(context) {
+                        self.orders.on_hold_expired(context, hold);
+                    }
                 } $($(else if self.$field.$due() == due {
                     self.$field.$fire(context $(, &mut self.$fire_with)*);
                 })?)*

@@ -54,8 +54,10 @@ pub const LEVEL_COMPACT_BIDS: u16 = 24;
 pub const LEVEL_REPAIRS: u16 = 26;
 /// When the provider's share of an order is reversed outside the grid, the wallet's share is refunded too.
 pub const LEVEL_SPLIT_PAYMENT_REVERSAL: u16 = 30;
+/// Checkouts queue and waiting rooms admit at the payment provider's pace, and one final deadline bounds a basket.
+pub const LEVEL_CHECKOUT_QUEUE: u16 = 31;
 
-const LEVEL_NEWEST_OWN: u16 = LEVEL_SPLIT_PAYMENT_REVERSAL;
+const LEVEL_NEWEST_OWN: u16 = LEVEL_CHECKOUT_QUEUE;
 
 /// The newest level that this build knows.
 pub const LEVEL_NEWEST: u16 = if LEVEL_NEWEST_OWN > platform::LEVEL_NEWEST {

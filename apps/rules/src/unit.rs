@@ -34,7 +34,7 @@ use crate::feature_level::{
 use crate::messages::{Change, Context};
 use crate::suspension;
 use crate::ticketing::show::ShowSpace;
-use crate::ticketing::{box_office, waiting_room};
+use crate::ticketing::{box_office, order, waiting_room};
 use admission::Growth;
 pub use compact::{CompactBid, CompactBidReply};
 pub use kind::WithApps;
@@ -134,8 +134,14 @@ impl Unit {
             Command::BoxOffice(command) => Reply::BoxOffice(domains.sell(context, command)),
             Command::WaitingRoom(command) => {
                 let sales = &mut domains.sales;
+                let is_new = matches!(command, waiting_room::Command::Create { .. });
+                let event_id = command.event_id();
                 let rooms = &mut sales.waiting_rooms;
-                Reply::WaitingRoom(rooms.apply(context, &sales.box_office, command))
+                let reply = rooms.apply(context, &sales.box_office, command);
+                if is_new {
+                    domains.orders.pass_pace_to_room(sales, event_id);
+                }
+                Reply::WaitingRoom(reply)
             }
             Command::Domain(Named(command)) => {
                 let done = domains.apply(context, command);
@@ -179,6 +185,12 @@ impl Unit {
             Query::Domain(Named(domain_query)) => self.domains.archive_for_query(domain_query),
             Query::Prepared(_) => None,
         }
+    }
+
+    /// The events that need payment pages, or a pace for their waiting room.
+    #[must_use]
+    pub fn page_demand(&self, now: Timestamp) -> Vec<order::PageDemand> {
+        self.domains.orders.page_demand(&self.domains.sales, now)
     }
 
     /// Ticket sales totals of all events in memory.
@@ -516,7 +528,13 @@ impl Space for Unit {
             return codec::check_end(rest);
         }
         restore_parts(&mut self.domains.named_mut(), slot, rest)?;
-        let Domains { ended, orders, .. } = &mut self.domains;
+        let Domains {
+            ended,
+            orders,
+            sales,
+            ..
+        } = &mut self.domains;
+        orders.restore_paces(sales, slot);
         for event_id in ended.reloaded_events_in(slot) {
             orders.mark_restored(event_id);
         }

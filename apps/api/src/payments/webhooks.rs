@@ -10,7 +10,7 @@ use std::time::Duration;
 use app_api_core::payments::providers::AffectedPayments;
 use app_api_core::{AppGrid, CoreExt};
 use app_rules::UserId;
-use app_rules::payments::provider_events::{self, EventOutcome};
+use app_rules::payments::provider_events::{self, EventOutcome, Reported};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
@@ -68,7 +68,8 @@ async fn receive(
     let is_accepted = match concerned {
         // Runs to its end even if the provider disconnects, because this may be the only report of a refund.
         Some(concerned) => {
-            tokio::spawn(refresh_all(Arc::clone(&shared.core().grid), concerned)).await
+            let grid = Arc::clone(&shared.core().grid);
+            tokio::spawn(refresh_all(grid, concerned, reported_in(&webhook))).await
         }
         None => Ok(false),
     };
@@ -81,18 +82,18 @@ async fn receive(
 }
 
 /// Refreshes each payment from its provider. Returns whether the grid accepted every command.
-async fn refresh_all(grid: Arc<AppGrid>, concerned: AffectedPayments) -> bool {
+async fn refresh_all(grid: Arc<AppGrid>, concerned: AffectedPayments, reported: Reported) -> bool {
     let refreshes = concerned
         .into_iter()
-        .map(|(entity, payment_id)| refresh_with_retries(&grid, entity, payment_id));
+        .map(|payment| refresh_with_retries(&grid, payment, reported));
     let refreshes = futures_util::stream::iter(refreshes).buffer_unordered(REFRESHES_AT_A_TIME);
     let accepted: Vec<bool> = refreshes.collect().await;
     accepted.into_iter().all(|is_accepted| is_accepted)
 }
 
-async fn refresh_with_retries(grid: &AppGrid, entity: Uuid, payment_id: Uuid) -> bool {
+async fn refresh_with_retries(grid: &AppGrid, payment: (Uuid, Uuid), reported: Reported) -> bool {
     for pause_ms in RETRY_PAUSES_MS {
-        if refresh(grid, entity, payment_id).await {
+        if refresh(grid, payment, reported).await {
             return true;
         }
         tokio::time::sleep(Duration::from_millis(pause_ms)).await;
@@ -101,8 +102,9 @@ async fn refresh_with_retries(grid: &AppGrid, entity: Uuid, payment_id: Uuid) ->
 }
 
 /// Has the grid refresh a payment from its provider. Returns whether the grid accepted the command.
-async fn refresh(grid: &AppGrid, entity: Uuid, payment_id: Uuid) -> bool {
-    for command in provider_events::commands((entity, payment_id), grid.client.feature_level()) {
+async fn refresh(grid: &AppGrid, (entity, payment_id): (Uuid, Uuid), reported: Reported) -> bool {
+    let level = grid.client.feature_level();
+    for command in provider_events::commands((entity, payment_id), reported, level) {
         let Ok(key) = grid.command_key(UserId(Uuid::nil()), None) else {
             return false;
         };
@@ -118,6 +120,17 @@ async fn refresh(grid: &AppGrid, entity: Uuid, payment_id: Uuid) -> bool {
         }
     }
     true
+}
+
+/// Reads YooKassa's `event`, or Stripe's `type`.
+fn reported_in(webhook: &Value) -> Reported {
+    let kind = webhook["event"].as_str().or(webhook["type"].as_str());
+    match kind.unwrap_or_default() {
+        "checkout.session.expired" | "payment.canceled" => Reported::Unpaid,
+        "payment.succeeded" => Reported::Payment,
+        kind if kind.starts_with("checkout.session.") => Reported::Payment,
+        _ => Reported::Other,
+    }
 }
 
 /// The payment that a webhook names in the metadata, where Stripe and YooKassa return the grid's IDs.
@@ -153,6 +166,28 @@ fn is_signed(secret: &str, header: &str, text: &str, now_s: i64) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_webhooks_about_the_payment_itself_skip_the_review_of_refunds() {
+        for (webhook, expected) in [
+            (
+                json!({"type": "checkout.session.completed"}),
+                Reported::Payment,
+            ),
+            (
+                json!({"type": "checkout.session.expired"}),
+                Reported::Unpaid,
+            ),
+            (
+                json!({"type": "notification", "event": "payment.succeeded"}),
+                Reported::Payment,
+            ),
+            (json!({"type": "charge.refunded"}), Reported::Other),
+            (json!([]), Reported::Other),
+        ] {
+            assert_eq!(reported_in(&webhook), expected, "{webhook}");
+        }
+    }
 
     const SECRET: &str = "whsec_test";
 

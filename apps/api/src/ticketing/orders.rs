@@ -13,13 +13,14 @@ use app_api_core::roles::STEWARD;
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::domains::{self, Answer};
 use app_rules::ticketing::order::{
-    self, Admission, CancelEvent, CheckIn, Checkout, EventOrders, LeaveSeats, MoveEvent, Order,
-    OrdersQuery, OwnOrders, RefreshOrder, RefundOrder, Reschedule, RetryRefunds, ReturnTerms,
-    ReturnTermsQuery, ReturnTickets, RulesQuery, SaleRules, SeatsLeft, SetPayments, SetReturns,
-    SetTimeZone, SettleRefund, TicketTransferred, TicketsReturned, TransferTicket, UndoCheckIn,
+    self, Admission, CancelEvent, CheckIn, Checkout, CheckoutQueue, CheckoutQueueQuery,
+    EventOrders, LeaveSeats, MoveEvent, Order, OrdersQuery, OwnOrders, RefreshOrder, RefundOrder,
+    Reschedule, RetryRefunds, ReturnTerms, ReturnTermsQuery, ReturnTickets, RulesQuery, SaleRules,
+    SeatsLeft, SetPayments, SetReturns, SetTimeZone, SettleRefund, TicketTransferred,
+    TicketsReturned, TransferTicket, UndoCheckIn,
 };
 use app_rules::ticketing::show::{self, HoldPricesQuery, Right};
-use app_rules::{LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, TicketId};
+use app_rules::{LEVEL_CHECKOUT_QUEUE, LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, TicketId};
 use gateway::Failure;
 use gateway::calls::Permission::{LoggedIn, Owner, PublicByDefault};
 use gateway::calls::{Call, CallContext};
@@ -41,6 +42,12 @@ pub(crate) fn calls() -> Vec<Call> {
         command_with("check_out", "/v1/orders/check-out", LoggedIn, check_out)
             .quota(Quota::Each(Meter::Payments))
             .draining(),
+        query_with(
+            "checkout_queue",
+            "/v1/orders/queue",
+            LoggedIn,
+            checkout_queue,
+        ),
         basic_command::<LeaveSeats, SeatsLeft>("leave_seats", "/v1/orders/leave-seats").draining(),
         basic_command::<RefreshOrder, Order>("look_again", "/v1/orders/look-again")
             .alias("refresh_order", "/v1/orders/refresh")
@@ -117,6 +124,26 @@ async fn check_amount(context: CallContext<'_>, sent: &Checkout) -> Result<(), F
         }
     }
     checked.map_err(|rejection| refused(rejection.into()))
+}
+
+async fn checkout_queue(
+    context: CallContext<'_>,
+    (): (),
+    query: CheckoutQueueQuery,
+) -> Result<CheckoutQueue, Failure> {
+    context
+        .grid()
+        .require(LEVEL_CHECKOUT_QUEUE, "`checkout_queue`")?;
+    let (entity, by) = (query.event_id.0, context.by.caller.actor());
+    let query = order::Query::Queue { query, by };
+    match query_entity(context, entity, query.into()).await? {
+        Answer::Tickets(order::Answer::Queue(queue)) => queue.ok_or_else(|| {
+            Failure::not_found(
+                "name one of your orders in `order_id`, or an event whose staff you belong to",
+            )
+        }),
+        _ => Err(Failure::unexpected("expected a checkout queue")),
+    }
 }
 
 async fn return_terms(

@@ -60,14 +60,14 @@ impl Domains {
 
     /// A query about several events or sales covers only the entities in memory.
     pub(crate) fn archive_for_query(&self, query: &DomainQuery) -> Option<ArchiveRef> {
-        use order::Query::{About, Cancelled, Own};
+        use order::Query::{About, Cancelled, Own, PageDemand};
         let ended = &self.ended;
         match query {
             DomainQuery::Tickets(About { among } | Cancelled { among }) => match among[..] {
                 [event_id] => ended.archived(event_id.0),
                 _ => None,
             },
-            DomainQuery::Tickets(Own { .. }) => None,
+            DomainQuery::Tickets(Own { .. } | PageDemand { .. }) => None,
             DomainQuery::Show(request) => ended.archived(request.event_id()?.0),
             DomainQuery::Tickets(_) => ended.archived(query.entity(ANY_USER)),
             DomainQuery::Saleroom(query) => ended.archived_sale(match &query.wanted {

@@ -8,19 +8,41 @@ use uuid::Uuid;
 use crate::auctions::saleroom::{self, ReviewCharge};
 use crate::common::named::Named;
 use crate::domains::{self, Rejection};
-use crate::feature_level::LEVEL_SALEROOM;
+use crate::feature_level::{LEVEL_CHECKOUT_QUEUE, LEVEL_SALEROOM};
 use crate::ids::{Actor, EventId, HoldId};
 use crate::ticketing::box_office;
-use crate::ticketing::order::{self, OrderCommand, RefreshOrder};
+use crate::ticketing::order::{self, CheckPayment, OrderCommand, RefreshOrder};
 use crate::unit::{Command, Reply};
+
+/// The change that a provider has reported. It only selects the query, whose result decides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reported {
+    /// The payer has paid, or is paying.
+    Payment,
+    /// The payment page has ended without a payment.
+    Unpaid,
+    /// A refund, a dispute, or an unknown change.
+    Other,
+}
 
 /// The commands that refresh a payment from its provider. Try them in order while the outcome is [`EventOutcome::Unknown`].
 #[must_use]
-pub fn commands((entity, payment_id): (Uuid, Uuid), level: u16) -> Vec<Command> {
-    let of_order = domains::Command::Tickets(OrderCommand::LookAgain(RefreshOrder {
-        event_id: EventId(entity),
-        order_id: HoldId(payment_id),
-    }));
+pub fn commands(
+    (entity, payment_id): (Uuid, Uuid),
+    reported: Reported,
+    level: u16,
+) -> Vec<Command> {
+    let (event_id, order_id) = (EventId(entity), HoldId(payment_id));
+    let of_order = if reported == Reported::Other || level < LEVEL_CHECKOUT_QUEUE {
+        OrderCommand::LookAgain(RefreshOrder { event_id, order_id })
+    } else {
+        OrderCommand::CheckPayment(CheckPayment {
+            event_id,
+            order_id,
+            is_unpaid: reported == Reported::Unpaid,
+        })
+    };
+    let of_order = domains::Command::Tickets(of_order);
     let of_sale = domains::Command::from(ReviewCharge {
         sale_id: entity,
         payment_id,

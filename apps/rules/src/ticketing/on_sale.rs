@@ -168,15 +168,17 @@ impl OnSales {
         erasures.set_suspended(entity, is_suspended);
     }
 
-    /// Fires the earliest deadline. On a tie, the hold expires first.
-    pub(crate) fn fire_next(&mut self, context: Context) {
+    /// Fires the earliest deadline. On a tie, the hold expires first. Returns the hold, if one has expired.
+    pub(crate) fn fire_next(&mut self, context: Context) -> Option<(EventId, HoldId)> {
         let due = self.next_deadline();
         if self.box_office.next_deadline() == due {
-            self.box_office.fire_next(context);
-        } else if self.waiting_rooms.next_deadline() == due {
+            return self.box_office.fire_next(context);
+        }
+        if self.waiting_rooms.next_deadline() == due {
             self.waiting_rooms.fire_next(context, &self.box_office);
         } else {
             self.box_office.erase_due_recipients(context);
         }
+        None
     }
 }

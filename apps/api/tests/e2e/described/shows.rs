@@ -28,6 +28,7 @@ pub(super) fn covers_path(address: &str) -> bool {
         "/v1/tickets/move",
         "/v1/tickets/send",
         "/v1/orders/prices",
+        "/v1/orders/queue",
         "/v1/orders/choose-prices",
         "/v1/orders/invoice",
         "/v1/orders/refund",
@@ -163,6 +164,8 @@ impl Scenario<'_> {
         let held = json!({"ticket_id": refunded["tickets"][0]["ticket_id"]});
         let terms = self.request(BUYER, "return_terms", held).await;
         assert_eq!(terms["tickets"][0]["refunds"][0]["money"], euros("42.50"));
+        let queue = self.request(HOST, "checkout_queue", json!({})).await;
+        assert_eq!(queue["waiting"], 0);
         let figures = self.request(HOST, "event_figures", json!({})).await;
         assert_eq!(figures["settlement"]["paid"], euros("90.00"));
         let order_id = text(order_id);

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use app_rules::Unit;
-use app_rules::payments::provider_events::{self, EventOutcome};
+use app_rules::payments::provider_events::{self, EventOutcome, Reported};
 use app_rules::payments::rates::RATES_ID;
 use grid::jobs::Job;
 use grid::{CommandRequest, GridClient};
@@ -116,9 +116,11 @@ async fn refresh_payment(
     owner: PaymentOwner,
 ) -> Result<(), RequestError> {
     let partition = client.layout().partition_of(owner.entity);
-    for command in
-        provider_events::commands((owner.entity, owner.payment_id), client.feature_level())
-    {
+    for command in provider_events::commands(
+        (owner.entity, owner.payment_id),
+        Reported::Other,
+        client.feature_level(),
+    ) {
         let request = CommandRequest {
             key: IdempotencyKey(Uuid::new_v4().as_u128()),
             fingerprint: 0,

@@ -3,7 +3,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::feature_level::{LEVEL_ACCOUNTS, LEVEL_CONSIGNMENT, LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
+use crate::feature_level::{
+    LEVEL_ACCOUNTS, LEVEL_CHECKOUT_QUEUE, LEVEL_CONSIGNMENT, LEVEL_ORDER_TERMS, LEVEL_REPAIRS,
+};
 
 /// A notification topic. Users can mute each topic separately.
 #[derive(
@@ -207,11 +209,13 @@ pub enum MailKind {
     PaymentReversed,
     /// A repayment or a reversal was booked on the recipient's account as a seller.
     PayoutCorrected,
+    /// The time to pay for an order is over, and its seats are on sale again.
+    PaymentExpired,
 }
 
 impl MailKind {
     /// Every type, in declaration order.
-    pub const ALL: [Self; 66] = [
+    pub const ALL: [Self; 67] = [
         Self::Code,
         Self::TicketsReady,
         Self::TicketReceived,
@@ -278,6 +282,7 @@ impl MailKind {
         Self::LotResultChanged,
         Self::PaymentReversed,
         Self::PayoutCorrected,
+        Self::PaymentExpired,
     ];
 
     /// The lowest feature level at which a cross-partition message may carry this type.
@@ -308,6 +313,7 @@ impl MailKind {
             | Self::LotResultChanged
             | Self::PaymentReversed
             | Self::PayoutCorrected => LEVEL_REPAIRS,
+            Self::PaymentExpired => LEVEL_CHECKOUT_QUEUE,
             _ => LEVEL_ACCOUNTS,
         }
     }
@@ -335,6 +341,7 @@ impl MailKind {
                 self,
                 Self::TicketReceived
                     | Self::PaymentFailed
+                    | Self::PaymentExpired
                     | Self::GiftAccepted
                     | Self::GiftReturned
                     | Self::GiftFailed
@@ -467,6 +474,7 @@ impl MailKind {
             | Self::GiftFailed
             | Self::TicketsReturned => Some(Subject::Tickets),
             Self::PaymentFailed
+            | Self::PaymentExpired
             | Self::PaidTooLate
             | Self::RefundIssued
             | Self::PaymentPending

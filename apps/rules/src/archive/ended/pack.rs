@@ -298,6 +298,7 @@ impl IndexedPack {
                 }
                 if let Some(orders) = orders {
                     spaces.orders.put_back(event_id, orders);
+                    spaces.orders.pass_pace_to_room(spaces.sales, event_id);
                 }
             }
             Self::Sale(sale) => spaces.saleroom.put_back(sale),

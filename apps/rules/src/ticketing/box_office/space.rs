@@ -186,10 +186,10 @@ impl BoxOfficeSpace {
     }
 
     /// Returns the seats of the earliest expiring hold.
-    pub(crate) fn fire_next(&mut self, context: Context) {
-        if let Some((_, event_id, hold_id)) = self.expiries.first() {
-            self.expire(context, event_id, hold_id);
-        }
+    pub(crate) fn fire_next(&mut self, context: Context) -> Option<(EventId, HoldId)> {
+        let (_, event_id, hold_id) = self.expiries.first()?;
+        self.expire(context, event_id, hold_id);
+        Some((event_id, hold_id))
     }
 
     /// In ascending order, drafts included.

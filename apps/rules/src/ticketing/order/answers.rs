@@ -49,6 +49,10 @@ impl OrderSpace {
                 let kind = |seat: &String| box_office.row_kind(*event_id, seat).unwrap_or_default();
                 Answer::SeatKinds(seats.iter().take(SEAT_KINDS_MAX).map(kind).collect())
             }
+            Query::Queue { query, by } => {
+                Answer::Queue(self.checkout_queue(box_office, *query, *by))
+            }
+            Query::PageDemand { now } => Answer::PageDemand(self.page_demand(sales, now.0)),
             Query::Own { user } => Answer::Own(self.user_orders(*user)),
             Query::Rules { event_id } => Answer::Rules(self.rules(*event_id)),
             Query::Cancelled { among } => {

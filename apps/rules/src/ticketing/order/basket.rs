@@ -6,17 +6,18 @@
 use grid_core::Timestamp;
 
 use super::checkout::enqueue_job;
+use super::deadlines::Deadline;
 use super::messages::{
     CHECKOUT_EXTENSION_MS, Checkout, ChoosePrices, Done, HoldPrices, LeaveSeats, Rejection,
     SeatsLeft,
 };
 use super::model::{Order, Stage};
-use super::space::{OrderSpace, check_capacity, invalid, tracks_payments};
+use super::space::{OrderSpace, check_capacity, invalid, queues_checkouts, tracks_payments};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::money::Money;
 use crate::payments::payment::Task;
-use crate::ticketing::box_office::HoldView;
+use crate::ticketing::box_office::{self, HoldView};
 use crate::ticketing::on_sale::OnSales;
 
 /// The holds that a buyer pays for together.
@@ -24,8 +25,12 @@ struct Basket {
     total: Money,
     /// The unpaid orders of some of the holds.
     replaced: Vec<u32>,
-    /// The earliest payment deadline of those orders.
+    /// The earliest payment deadline of those orders, which older feature levels use instead of `deadline`.
     until: Option<Timestamp>,
+    /// The earliest deadlines of the holds.
+    deadline: Deadline,
+    /// Whether some of the seats have been checked out before.
+    is_repeat: bool,
 }
 
 impl OrderSpace {
@@ -74,6 +79,15 @@ impl OrderSpace {
         }
         let basket = self.basket(context, sales, (event_id, buyer), &all)?;
         check_wallet_part(basket.total, command.from_wallet)?;
+        if queues_checkouts(context) {
+            // The seats may still be held, for a payment on an earlier page.
+            if basket.deadline.pay_until <= context.now() {
+                return Err(box_office::Rejection::HoldExpired.into());
+            }
+            if needs_page(basket.total, command.from_wallet) {
+                self.check_queue(context.now(), event_id, basket.deadline)?;
+            }
+        }
         let hold = match command.with.is_empty() && basket.replaced.is_empty() {
             true => sales
                 .box_office
@@ -82,19 +96,23 @@ impl OrderSpace {
                 .box_office
                 .merge_holds(context, event_id, &all, buyer, &[])?,
         };
-        // A basket is extended once, however often it changes.
-        let extended = hold.expires_at + CHECKOUT_EXTENSION_MS;
-        let until = basket.until.map_or(extended, |until| until.min(extended));
         let order = self.new_order(context, buyer, &hold);
         for number in basket.replaced {
             self.replace(context, (event_id, number), Some(order.order_id));
         }
         let number = self.add(&order);
-        let order = Order {
-            pay_until: Some(until.into()),
+        let mut order = Order {
             from_wallet: command.from_wallet,
             ..order
         };
+        if queues_checkouts(context) {
+            basket.deadline.set_in(&mut order);
+            self.join_queue(context.now(), &mut order, basket.is_repeat);
+        } else {
+            let extended = hold.expires_at + CHECKOUT_EXTENSION_MS;
+            let until = basket.until.map_or(extended, |until| until.min(extended));
+            order.pay_until = Some(until.into());
+        }
         self.start_payment(context, sales, (number, order))
     }
 
@@ -112,6 +130,8 @@ impl OrderSpace {
             stage: Stage::Opening,
             url: None,
             pay_until: None,
+            final_deadline: None,
+            queued: None,
             payment_reference: None,
             tickets: Vec::new(),
             refunds: Vec::new(),
@@ -137,6 +157,8 @@ impl OrderSpace {
         for hold_id in holds {
             let now = context.now();
             let hold = sales.box_office.open_hold(event_id, *hold_id, buyer, now)?;
+            let running = self.deadline_of(&hold, now);
+            let deadline = running.unwrap_or_else(|| Deadline::of_first_checkout(&hold));
             let basket = basket.get_or_insert(Basket {
                 total: Money {
                     minor: 0,
@@ -144,7 +166,11 @@ impl OrderSpace {
                 },
                 replaced: Vec::new(),
                 until: None,
+                deadline,
+                is_repeat: false,
             });
+            basket.deadline = basket.deadline.earliest(deadline);
+            basket.is_repeat |= running.is_some();
             basket.total.minor += hold.total;
             if let Some((number, order)) = self.order(event_id, *hold_id) {
                 basket.replaced.push(number);
@@ -173,12 +199,20 @@ impl OrderSpace {
         sales
             .box_office
             .open_hold(event_id, order_id, order.buyer, now)?;
-        let order = Order {
+        let mut order = Order {
             stage: Stage::Opening,
             payment_reference: None,
             from_wallet,
             ..order
         };
+        if let Some(deadline) = Deadline::of_order(&order, now)
+            && queues_checkouts(context)
+            && needs_page(order.total, from_wallet)
+        {
+            self.check_queue(now, event_id, deadline)?;
+            deadline.set_in(&mut order);
+            self.join_queue(now, &mut order, true);
+        }
         self.start_payment(context, sales, (number, order))
     }
 
@@ -233,9 +267,15 @@ impl OrderSpace {
     ) -> Result<HoldView, Rejection> {
         let event_id = hold.event_id;
         let order = self.order(event_id, hold.hold_id);
-        let until = order
-            .and_then(|(_, order)| order.pay_until)
-            .map_or(hold.expires_at, |until| until.0);
+        let (order, until) = if queues_checkouts(context) {
+            // After a second edit, the replaced order names the newest hold, so that the basket keeps its deadlines.
+            let order = order.or_else(|| self.order_replaced_by(hold));
+            let deadline = self.deadline_of(hold, context.now());
+            (order, deadline.map(|deadline| deadline.pay_until))
+        } else {
+            (order, order.and_then(|(_, order)| Some(order.pay_until?.0)))
+        };
+        let until = until.unwrap_or(hold.expires_at);
         let number = order.map(|(number, _)| number);
         let joined =
             sales
@@ -296,6 +336,10 @@ impl OrderSpace {
             replaced_by: by,
             ..order.clone()
         };
+        if order.stage == Stage::TooLate && queues_checkouts(context) {
+            // The order was replaced before, and its page was still paid.
+            return self.store(context, number, &order);
+        }
         self.expire_order(context, number, order);
     }
 
@@ -359,6 +403,10 @@ impl OnSales {
 /// Whether a payment page is open or requested for another split between wallet and provider.
 fn has_page_for_another_amount(order: &Order, from_wallet: Option<Money>) -> bool {
     matches!(order.stage, Stage::Opening | Stage::Open) && order.from_wallet != from_wallet
+}
+
+fn needs_page(total: Money, from_wallet: Option<Money>) -> bool {
+    from_wallet.map_or(0, |money| money.minor) < total.minor
 }
 
 fn may_retry_payment(order: &Order, now: Timestamp) -> bool {

@@ -6,11 +6,11 @@
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{PartitionMessage, Timestamp};
 
-use super::messages::{Done, PAYMENT_GRACE_MS, RefreshOrder, Rejection, WalletNotice};
+use super::deadlines::{Deadline, hold_with_grace, leave_queue};
+use super::messages::{Done, PAYMENT_GRACE_MS, Rejection, WalletNotice};
 use super::model::{Order, OrderTicket, Stage};
-use super::space::{OrderSpace, keeps_terms, tracks_payments};
-use super::state::requery_marker;
-use crate::ids::{EventId, HoldId, UserId};
+use super::space::{OrderSpace, keeps_terms, queues_checkouts, tracks_payments};
+use crate::ids::{EventId, HoldId};
 use crate::messages::{self, Context};
 use crate::money::Money;
 use crate::payments::payment::{Item, Task, TaskResult};
@@ -21,24 +21,6 @@ use crate::ticketing::on_sale::OnSales;
 const DAY_MS: u64 = 24 * 3_600_000;
 /// The payment reference of tickets that a wallet paid for in full.
 const BY_WALLET: &str = "wallet";
-
-/// The task for an unscheduled query to the provider: the status of a payment, or of its refunds.
-fn provider_query(context: Context, order: &Order) -> Option<Task> {
-    let (payment_id, reference) = (order.order_id.0, order.payment_reference.clone()?);
-    let status_query = Task::Look {
-        payment_id,
-        reference: reference.clone(),
-    };
-    match order.stage {
-        Stage::Open => Some(status_query),
-        _ if !tracks_payments(context) => None,
-        Stage::Paid | Stage::TooLate => Some(Task::Review {
-            payment_id,
-            reference,
-        }),
-        _ => Some(status_query),
-    }
-}
 
 impl OrderSpace {
     /// Starts the payment of an order: first from the buyer's wallet, then at the payment provider.
@@ -55,12 +37,13 @@ impl OrderSpace {
                 sales.sell_paid_hold(context, (event_id, order_id), reference, (&[], 0))?;
             order.tickets = sales.order_tickets(context, event_id, tickets, order.total);
             order.stage = Stage::Paid;
-            order.pay_until = None;
+            (order.pay_until, order.final_deadline) = (None, None);
         } else {
             let until = order.pay_until.map(|until| until.0).unwrap_or_default();
-            let held_until = match tracks_payments(context) {
-                true => until + PAYMENT_GRACE_MS,
-                false => until,
+            let held_until = match Deadline::of_order(&order, context.now()) {
+                Some(deadline) if order.queued.is_some() => deadline.page_due(),
+                _ if tracks_payments(context) => until + PAYMENT_GRACE_MS,
+                _ => until,
             };
             sales
                 .box_office
@@ -80,7 +63,9 @@ impl OrderSpace {
     /// Requests a payment page for the part that the wallet does not pay.
     fn open_page(&self, context: Context, sales: &OnSales, order: &Order) {
         let event_id = order.event_id;
-        let until = order.pay_until.map(|until| until.0);
+        // `pay_until` moves while this job waits, and the page must outlast it.
+        let until = order.final_deadline.or(order.pay_until);
+        let until = until.map(|until| until.0);
         let is_tracked = tracks_payments(context);
         let open = Task::Open {
             payment_id: order.order_id.0,
@@ -113,31 +98,23 @@ impl OrderSpace {
         (until < starts_at).then_some(until)
     }
 
-    /// Queries the provider now for the status of a payment or its refunds, in addition to the regular polling.
-    pub(super) fn refresh_order(
-        &mut self,
-        context: Context,
-        (by, is_staff): (UserId, bool),
-        RefreshOrder { event_id, order_id }: RefreshOrder,
-    ) -> Result<Done, Rejection> {
-        let known = self.order(event_id, order_id);
-        let known = known.filter(|(_, order)| order.buyer == by || is_staff);
-        let (_, order) = known.ok_or(Rejection::NotFound {})?;
-        let order = order.clone();
-        let Some(task) = provider_query(context, &order) else {
-            return Ok(Done::Order(Box::new(order)));
+    /// Whether no result of a job could matter to its order any more. The outbox ends such a job with [`TaskResult::NotYet`], and
+    /// sends no request.
+    #[must_use]
+    pub fn is_obsolete(&self, event_id: EventId, task: &Task) -> bool {
+        let Some((_, order)) = self.order(event_id, HoldId(task.payment_id())) else {
+            return false;
         };
-        if !context.may_open_job() {
-            return Err(Rejection::Busy {});
+        match task {
+            Task::Open { .. } => order.stage != Stage::Opening,
+            Task::Watch { reference, .. }
+            | Task::Look { reference, .. }
+            | Task::Close { reference, .. } => {
+                matches!(order.stage, Stage::Paid | Stage::TooLate)
+                    && order.payment_reference.as_ref() == Some(reference)
+            }
+            _ => false,
         }
-        let queried = &mut self.event_mut(event_id).refreshing;
-        if queried.insert(order_id) {
-            enqueue_job(context, event_id, task);
-        } else if tracks_payments(context) {
-            // The response to the running query may predate the change that prompted this one.
-            queried.insert(requery_marker(order_id));
-        }
-        Ok(Done::Order(Box::new(order)))
     }
 
     /// Applies the result of a provider job. `result` is `None` if an operator abandoned the job.
@@ -151,22 +128,16 @@ impl OrderSpace {
     ) {
         let event_id = EventId(job.entity);
         let order_id = HoldId(task.payment_id());
-        let mut needs_requery = false;
-        if let Task::Look { .. } | Task::Review { .. } = task {
-            let queried = &mut self.event_mut(event_id).refreshing;
-            queried.remove(&order_id);
-            needs_requery = queried.remove(&requery_marker(order_id));
-        }
+        let next_query = match task {
+            Task::Look { .. } | Task::Review { .. } => self.end_query(event_id, order_id),
+            _ => None,
+        };
         let Some((number, order)) = self.order(event_id, order_id) else {
             return;
         };
         self.apply_provider_result(context, sales, (number, order.clone()), (task, result));
-        if needs_requery
-            && let Some((_, order)) = self.order(event_id, order_id)
-            && let Some(query) = provider_query(context, order)
-        {
-            self.event_mut(event_id).refreshing.insert(order_id);
-            enqueue_job(context, event_id, query);
+        if let Some(scope) = next_query {
+            self.query_again(context, (event_id, order_id), scope);
         }
     }
 
@@ -246,6 +217,7 @@ impl OrderSpace {
                 if is_current && order.stage.is_open() {
                     sales.expire(context, (event_id, order.order_id));
                     self.end_payment(context, &mut order, Stage::Lapsed);
+                    self.notify_of_expiry(context, &order);
                 }
                 enqueue_job(context, event_id, watch(None, true));
             }
@@ -255,10 +227,7 @@ impl OrderSpace {
                     order.stage = Stage::Promised;
                     order.url = None;
                     order.pay_until = Some(until.into());
-                    let held_until = until + PAYMENT_GRACE_MS;
-                    sales
-                        .box_office
-                        .extend_hold(context, event_id, order.order_id, held_until);
+                    hold_with_grace(context, sales, &order);
                 }
                 if is_watch {
                     let until = order.pay_until.map(|until| until.0);
@@ -267,6 +236,7 @@ impl OrderSpace {
             }
             Some(TaskResult::Lapsed) if is_current && order.stage.is_open() => {
                 self.free_seats(context, sales, &mut order, Stage::Lapsed);
+                self.notify_of_expiry(context, &order);
             }
             Some(TaskResult::Declined) if is_current && order.stage == Stage::Open => {
                 self.decline(context, sales, &mut order);
@@ -312,6 +282,7 @@ impl OrderSpace {
         order: &mut Order,
         result: Option<&TaskResult>,
     ) {
+        leave_queue(context.now(), order);
         let Some(TaskResult::Opened {
             reference,
             url,
@@ -329,6 +300,9 @@ impl OrderSpace {
         if order.stage == Stage::Opening {
             order.stage = Stage::Open;
             order.url = Some(url.clone());
+            if queues_checkouts(context) {
+                hold_with_grace(context, sales, order);
+            }
         } else {
             // The order has ended meanwhile, so the page is closed at once.
             until = Some(context.now());
@@ -430,6 +404,7 @@ impl OrderSpace {
             send_to_wallet(context, order, wallet::Notice::Release { order_id, money });
         }
         order.stage = stage;
+        order.queued = None;
         order.url = None;
         order.pay_until = None;
     }
@@ -457,7 +432,7 @@ impl OrderSpace {
         if let Some(Ok(tickets)) = sold {
             order.stage = Stage::Paid;
             order.url = None;
-            order.pay_until = None;
+            (order.pay_until, order.final_deadline) = (None, None);
             order.tickets = sales.order_tickets(context, event_id, tickets, order.total);
             self.notify_of_missed_move(context, order);
             if let Some(money) = order.from_wallet {

@@ -7,13 +7,14 @@ use uuid::Uuid;
 pub use super::changes::*;
 pub use super::model::*;
 pub use super::queries::*;
+pub use super::queue_messages::*;
 pub use super::rejections::*;
 use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message;
 use crate::feature_level::{
-    LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING, LEVEL_REPAIRS,
-    LEVEL_TICKET_DELIVERY,
+    LEVEL_CHECKOUT_QUEUE, LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING,
+    LEVEL_REPAIRS, LEVEL_TICKET_DELIVERY,
 };
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
@@ -25,6 +26,8 @@ use crate::ticketing::show::views::PaidBy;
 
 /// The one extension of a hold at checkout, in ms.
 pub const CHECKOUT_EXTENSION_MS: u64 = 300_000;
+/// The most that waiting for payment pages adds to a basket's time to pay, in ms. A longer queue rejects checkouts.
+pub const QUEUE_WAIT_MS_MAX: u64 = 600_000;
 /// How long seats stay on hold after the payment deadline, in ms. A provider that was unreachable may still report a timely
 /// payment.
 pub const PAYMENT_GRACE_MS: u64 = 600_000;
@@ -43,7 +46,7 @@ pub const REASON_BYTES_MAX: usize = 1_000;
 /// The most partial refunds of one order.
 pub const PARTIAL_REFUNDS_MAX: usize = 10;
 
-/// Start paying for held seats. The hold is extended by five minutes, once.
+/// Start paying for held seats. The hold is extended by five minutes, once, and by the wait for the payment page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Checkout {
@@ -277,6 +280,18 @@ pub struct RefreshOrder {
     pub order_id: HoldId,
 }
 
+/// A [`RefreshOrder`] after a provider's webhook about the payment itself, not about its refunds or disputes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CheckPayment {
+    /// The ID of the event.
+    pub event_id: EventId,
+    /// The ID of the order.
+    pub order_id: HoldId,
+    /// Whether the webhook says that the page ended without a payment, which matters only to an open order.
+    pub is_unpaid: bool,
+}
+
 /// Choose price groups for the seats of a hold, and apply a code. An open payment for the hold is closed, and the hold then has a
 /// new ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -386,6 +401,8 @@ commands! {
         SendTickets(SendTickets),
         RefundOrder(RefundOrder),
         Reschedule(Reschedule),
+        CheckPayment(CheckPayment),
+        SetPace(SetPace),
     }
 }
 
@@ -412,6 +429,8 @@ impl OrderCommand {
             | Self::MoveTicket(MoveTicket { event_id, .. })
             | Self::SendTickets(SendTickets { event_id, .. })
             | Self::RefundOrder(RefundOrder { event_id, .. })
+            | Self::CheckPayment(CheckPayment { event_id, .. })
+            | Self::SetPace(SetPace { event_id, .. })
             | Self::SetTimeZone(SetTimeZone { event_id, .. }) => *event_id,
             Self::Reschedule(Reschedule { moved, .. }) => moved.event_id,
         }
@@ -437,6 +456,7 @@ impl message::Command for OrderCommand {
             Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => LEVEL_PAYMENT_TRACKING,
             Self::Checkout(request) if request.from_wallet.is_some() => LEVEL_PAYMENT_TRACKING,
             Self::GiveBack(request) if request.to_wallet => LEVEL_PAYMENT_TRACKING,
+            Self::CheckPayment(_) | Self::SetPace(_) => LEVEL_CHECKOUT_QUEUE,
             _ => LEVEL_ORDERS,
         }
     }
@@ -462,6 +482,8 @@ impl message::Command for OrderCommand {
             | Self::ChoosePrices(_)
             | Self::SendTickets(_)
             | Self::RefundOrder(_)
+            | Self::CheckPayment(_)
+            | Self::SetPace(_)
             | Self::Reschedule(_) => false,
         }
     }
@@ -479,6 +501,7 @@ pub enum Done {
     Left(SeatsLeft),
     Prices(HoldPrices),
     Counter(CounterSale),
+    PaceSet {},
 }
 
 /// The result of returning tickets.

@@ -59,9 +59,16 @@ pub struct Order {
     /// The provider's payment page, while the buyer can pay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// The payment deadline, while the buyer can pay.
+    /// The payment deadline, while the buyer can pay. When the payment page opens, it moves later by the wait for the page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pay_until: Option<Moment>,
+    /// The latest that `pay_until` can become for these seats, through all waits and edits. Only a payment that is pending at a
+    /// bank may take longer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub final_deadline: Option<Moment>,
+    /// Present while the order waits for its payment page. `checkout_queue` has its position.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queued: Option<Queued>,
     /// The provider's reference for the payment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payment_reference: Option<String>,
@@ -92,6 +99,18 @@ pub struct Order {
     /// The version of the event's terms at checkout, from 0. The order keeps that return policy, fee and tax rate.
     #[serde(default, skip_serializing_if = "is_default")]
     pub terms_version: u16,
+}
+
+/// An order's entry in its event's queue for payment pages.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[schemars(rename = "CheckoutQueueEntry")]
+pub struct Queued {
+    /// Entries are served in the order of their numbers.
+    pub number: u64,
+    /// When the page was requested.
+    pub since: Moment,
 }
 
 /// A sale at the counter.

@@ -6,6 +6,7 @@ use uuid::Uuid;
 
 use super::messages::{CounterOrder, CounterSale, Rejection};
 use super::model::{Order, SaleRules};
+use super::queue_messages::{CheckoutQueue, CheckoutQueueQuery, PageDemand};
 use crate::common::named::is_default;
 use crate::common::requests::ClientMessage;
 use crate::domain::message;
@@ -64,6 +65,15 @@ pub enum Query {
         /// The seats' labels. Only the first 1,000 are answered.
         seats: Vec<String>,
     },
+    /// An event's queue for payment pages. Since feature level 31.
+    Queue {
+        query: CheckoutQueueQuery,
+        /// The caller.
+        #[serde(with = "crate::ids::with_roles")]
+        by: Actor,
+    },
+    /// The partition's events that need payment pages. Since feature level 31.
+    PageDemand { now: Moment },
 }
 
 /// Get until when, and for how much, the caller can return a ticket and the other tickets that they hold of its order.
@@ -157,6 +167,9 @@ pub enum Answer {
     /// `None` if the caller does not hold the ticket, or an external shop sold it.
     ReturnTerms(Option<ReturnTerms>),
     SeatKinds(Vec<RowKind>),
+    /// `None` if the caller may not see the queue.
+    Queue(Option<CheckoutQueue>),
+    PageDemand(Vec<PageDemand>),
 }
 
 /// An event's details that the box office does not store.
@@ -228,12 +241,15 @@ impl message::Query for Query {
             Self::ReturnTerms { query, .. } => query.event_id.0,
             Self::OfEvent { asked: request, .. } => request.event_id.0,
             Self::CounterPreview { order, .. } => order.event_id.0,
-            Self::Cancelled { .. } | Self::About { .. } => by.0,
+            Self::Queue { query, .. } => query.event_id.0,
+            Self::Cancelled { .. } | Self::About { .. } | Self::PageDemand { .. } => by.0,
         }
     }
 
     fn set_caller(&mut self, caller: Actor) {
-        if let Self::OfEvent { by, .. } | Self::CounterPreview { by, .. } = self {
+        if let Self::OfEvent { by, .. } | Self::CounterPreview { by, .. } | Self::Queue { by, .. } =
+            self
+        {
             *by = caller;
         }
     }

@@ -65,6 +65,12 @@ rejections! {
         /// The provider's limit, in English.
         reason: String,
     } => "amount_too_small",
+    /// The queue for payment pages is too long for the basket's final deadline. Nothing was changed.
+    #[error("too many buyers are waiting for a payment page: check out again in a minute, before the hold expires")]
+    QueueFull {
+        /// The time that the queue takes, in seconds.
+        estimate_s: u64,
+    } => "checkout_queue_full",
 }
 
 impl From<box_office::Rejection> for Rejection {

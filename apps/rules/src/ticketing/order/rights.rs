@@ -13,7 +13,9 @@ pub(super) const fn right_for(command: &OrderCommand) -> (Right, bool) {
         OrderCommand::GiveBack(_) | OrderCommand::LookAgain(_) => (Right::Refunds, true),
         OrderCommand::UndoLetIn(_) => (Right::Orders, true),
         OrderCommand::LetIn(_) => (Right::Doors, false),
-        OrderCommand::Cancel(_) => (Right::Own, false),
+        OrderCommand::Cancel(_) | OrderCommand::CheckPayment(_) | OrderCommand::SetPace(_) => {
+            (Right::Own, false)
+        }
         OrderCommand::SetReturns(_)
         | OrderCommand::Move(_)
         | OrderCommand::Reschedule(_)

@@ -10,10 +10,11 @@ use uuid::Uuid;
 use super::holders::notify_of_end;
 use super::mails;
 use super::messages::{
-    BANK_DAYS_MAX, Change, Done, EventNotification, Notice, OrderChanged, OrderCommand,
-    RETURN_STEPS_MAX, Rejection, Reschedule, RulesSet, SetPayments, SetReturns, ZONE_BYTES_MAX,
+    BANK_DAYS_MAX, CHECKOUT_EXTENSION_MS, Change, Done, EventNotification, Notice, OrderChanged,
+    OrderCommand, RETURN_STEPS_MAX, Rejection, Reschedule, RulesSet, SetPayments, SetReturns,
+    ZONE_BYTES_MAX,
 };
-use super::model::{Order, SaleRules};
+use super::model::{Order, SaleRules, Stage};
 use super::rights::{activity_of, right_for};
 use super::state::{EventIndex, EventState, OrderSlot, PersonState};
 use crate::accounts::gift::GiftSpace;
@@ -26,7 +27,8 @@ use crate::common::weight::logical_size;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::feature_level::{
-    LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING, LEVEL_TICKET_DELIVERY,
+    LEVEL_CHECKOUT_QUEUE, LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING,
+    LEVEL_TICKET_DELIVERY,
 };
 use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, Record, write};
@@ -60,6 +62,11 @@ pub(super) fn tracks_payments(context: &ApplyContext<'_, crate::Change>) -> bool
 /// Whether orders keep the terms of their checkout: see [`super::terms`].
 pub(super) fn keeps_terms(context: &ApplyContext<'_, crate::Change>) -> bool {
     context.feature_level() >= LEVEL_ORDER_TERMS
+}
+
+/// Whether orders have a place in a [queue](super::queue), and a [final deadline](super::deadlines).
+pub(super) fn queues_checkouts(context: &ApplyContext<'_, crate::Change>) -> bool {
+    context.feature_level() >= LEVEL_CHECKOUT_QUEUE
 }
 
 /// Rejects a command while the outbox or the queue of cross-partition messages is full.
@@ -161,6 +168,8 @@ impl OrderSpace {
                 self.retry_refunds(context, args.event_id, args.order_id)
             }
             OrderCommand::LookAgain(args) => self.refresh_order(context, (by, is_staff), args),
+            OrderCommand::CheckPayment(args) => self.check_payment(context, args),
+            OrderCommand::SetPace(args) => Ok(self.set_pace(context.now(), sales, args)),
             OrderCommand::Leave(args) => self.release_seats(context, sales, by, args),
             OrderCommand::SettleRefund(args) => self.settle_refund(context, args),
             OrderCommand::SetPayments(args) => self.set_payments(context, args),
@@ -379,6 +388,10 @@ impl OrderSpace {
             .ok()?;
         match self.order(event_id, hold_id) {
             None => Some(hold.expires_at),
+            // The time to pay does not run while the buyer waits for the page, so no reminder is due.
+            Some((_, order)) if order.queued.is_some() => {
+                Some(order.pay_until?.0.max(now + CHECKOUT_EXTENSION_MS))
+            }
             Some((_, order)) => order
                 .pay_until
                 .map(|until| until.0)
@@ -507,6 +520,9 @@ fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
         if ticket.refundable().minor < 0 {
             return violation("has a ticket with partial refunds above its price");
         }
+    }
+    if order.queued.is_some() && order.stage != Stage::Opening {
+        return violation("is in the queue, but needs no page");
     }
     let refunded = order.refunded_minor();
     if refunded > order.total.minor {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use grid_core::{CodecError, CowVec, ShardedMap, codec};
 use serde::{Deserialize, Serialize};
 
-use super::messages::{Admission, EventNotification, ORDERS_LISTED_MAX};
-use super::model::{Cancelled, EventMoved, Order, ReturnStep, SaleRules, Stage};
+use super::messages::{Admission, CheckoutPace, EventNotification, ORDERS_LISTED_MAX};
+use super::model::{Cancelled, EventMoved, Order, Queued, ReturnStep, SaleRules, Stage};
 use super::terms::Terms;
-use crate::common::named::Named;
+use crate::common::named::{Named, is_default};
 use crate::common::slots::{Entities, SlotState, decode_entities, encode_entities};
 use crate::common::weight::logical_size;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
@@ -31,8 +31,8 @@ pub(super) struct EventState {
     pub(super) round: Option<Named<Round>>,
     /// Refunds that are with a payment provider.
     pub(super) refunds_under_way: u32,
-    /// Orders with a running unscheduled query to the provider. Each has at most one, however many webhooks arrive. Its
-    /// [`requery_marker`] means that another webhook arrived meanwhile.
+    /// Orders with a running unscheduled query to the provider. Each has at most one, however many webhooks arrive. A
+    /// marker that is derived from its ID means that another webhook arrived meanwhile.
     #[serde(rename = "looked_at")]
     pub(super) refreshing: BTreeSet<HoldId>,
 }
@@ -55,6 +55,27 @@ pub(super) struct StoredRules {
     /// Indexed by [`Order::terms_version`].
     #[serde(default, skip_serializing_if = "CowVec::is_empty")]
     pub(super) past_terms: CowVec<Terms>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) queue: QueueState,
+}
+
+/// The counters and the pace of an event's queue for payment pages. The entries are in the orders.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct QueueState {
+    /// The number of the next entry.
+    pub(super) requested: u64,
+    /// The period that `current` counts, numbered from the Unix epoch.
+    pub(super) window: u64,
+    pub(super) current: RequestCounts,
+    pub(super) previous: RequestCounts,
+    pub(super) pace: Option<CheckoutPace>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct RequestCounts {
+    pub(super) all: u32,
+    /// Requests for a basket's second or later page.
+    pub(super) repeats: u32,
 }
 
 impl StoredRules {
@@ -82,11 +103,6 @@ impl EventState {
         let all = (0..).zip(self.admissions.iter().map(|Named(admission)| admission));
         all.filter(|(_, admission)| !admission.undone && !self.rules.0.has_lapsed(admission.at))
     }
-}
-
-/// The marker in [`EventState::refreshing`] for an order that needs another query.
-pub(super) fn requery_marker(order_id: HoldId) -> HoldId {
-    HoldId(uuid::Uuid::from_u128(!order_id.0.as_u128()))
 }
 
 /// The progress of a round through an event's ticket holders.
@@ -155,6 +171,10 @@ pub(super) struct EventIndex {
     pub(super) admitted: ShardedMap<TicketId, u32>,
     /// Orders that can still be paid.
     pub(super) open: BTreeSet<u32>,
+    /// The entries of the orders that wait for a page.
+    pub(super) queued: BTreeSet<Queued>,
+    /// Order numbers by their [`Order::replaced_by`].
+    pub(super) replaced: BTreeSet<(HoldId, u32)>,
     /// How many paid orders need a second receipt when the event takes place.
     pub(super) receipts_due: u32,
     /// The logical size of the orders, check-ins and past terms.
@@ -194,6 +214,9 @@ impl EventIndex {
         if order.stage.is_open() {
             self.open.insert(number);
         }
+        self.queued.extend(order.queued);
+        self.replaced
+            .extend(order.replaced_by.map(|by| (by, number)));
         self.bytes += logical_size(order);
         self.receipts_due += u32::from(needs_receipt(order));
     }
@@ -207,6 +230,12 @@ impl EventIndex {
             }
         }
         self.open.remove(&number);
+        if let Some(queued) = order.queued {
+            self.queued.remove(&queued);
+        }
+        if let Some(by) = order.replaced_by {
+            self.replaced.remove(&(by, number));
+        }
         self.bytes -= logical_size(order);
         self.receipts_due -= u32::from(needs_receipt(order));
     }

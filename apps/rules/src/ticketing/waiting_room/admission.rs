@@ -2,6 +2,7 @@
 
 use grid_core::{CowVec, Timestamp};
 
+use super::index::RoomIndex;
 use super::lottery::{self, Secret};
 use super::messages::{ADMISSION_INTERVAL_MS, BATCH_MAX, Change, Phase, Rejection, Reply};
 use super::space::{RoomWriter, WaitingRoomSpace, check_rate};
@@ -85,7 +86,7 @@ impl WaitingRoomSpace {
         let writer = self.writer(event_id).ok_or(Rejection::RoomNotFound)?;
         let room = writer.room;
         if room.rate_per_minute != rate_per_minute {
-            room.credit = room.credit_at(context.now());
+            room.credit = room.credit_at(context.now(), room.rate(writer.index));
             room.credited_at = context.now();
             room.rate_per_minute = rate_per_minute;
             context.emit(Change::RateChanged {
@@ -188,12 +189,13 @@ impl RoomWriter<'_> {
     fn admit(&mut self, context: Context, sale: &OnSaleStatus, event_id: EventId) {
         let room = &mut *self.room;
         let now = context.now();
-        let credit = room.credit_at(now);
+        let rate = room.rate(self.index);
+        let credit = room.credit_at(now, rate);
         let passes = room
             .available_passes(self.index.waiting, sale)
-            .min(room.batch_max(context.feature_level()))
+            .min(Room::batch_max(rate, context.feature_level()))
             .min(u32::try_from(credit / CREDIT_PER_PASS).unwrap_or(u32::MAX));
-        if room.phase != Phase::Open || room.is_paused || passes == 0 {
+        if !room.is_admitting() || passes == 0 {
             return;
         }
         room.credit = credit - u64::from(passes) * CREDIT_PER_PASS;
@@ -244,34 +246,33 @@ impl Room {
 
     /// The largest batch. Saved credit is spent over several batches: a second's worth of buyers would all request their seats at once,
     /// and queue behind each other.
-    fn batch_max(&self, level: u16) -> u32 {
+    fn batch_max(rate_per_minute: u32, level: u16) -> u32 {
         if level < LEVEL_PACED_ADMISSION {
             return BATCH_MAX;
         }
-        let rate = u64::from(self.rate_per_minute);
+        let rate = u64::from(rate_per_minute);
         let usual = rate * ADMISSION_INTERVAL_MS * (100 + CATCH_UP_PERCENT) / 100;
         let batch = usual.div_ceil(CREDIT_PER_PASS);
         u32::try_from(batch).map_or(BATCH_MAX, |batch| batch.clamp(1, BATCH_MAX))
     }
 
     /// How many users could get passes if only the unsold seats limited them.
-    fn available_passes(&self, waiting: u32, sale: &OnSaleStatus) -> u32 {
+    pub(super) fn available_passes(&self, waiting: u32, sale: &OnSaleStatus) -> u32 {
         self.passes_open_max(sale.unsold, sale.seats_per_buyer)
             .saturating_sub(self.passes_open)
             .min(waiting)
     }
 
     /// The room's next deadline.
-    pub(super) fn next_due(&self, waiting: u32, sale: &OnSaleStatus) -> Option<Timestamp> {
+    pub(super) fn next_due(&self, index: &RoomIndex, sale: &OnSaleStatus) -> Option<Timestamp> {
         let admission = || {
-            if self.phase != Phase::Open
-                || self.is_paused
-                || self.available_passes(waiting, sale) == 0
+            let rate = self.rate(index);
+            if !self.is_admitting() || rate == 0 || self.available_passes(index.waiting, sale) == 0
             {
                 return None;
             }
             let missing = CREDIT_PER_PASS.saturating_sub(self.credit);
-            let wait_ms = missing.div_ceil(u64::from(self.rate_per_minute.max(1)));
+            let wait_ms = missing.div_ceil(u64::from(rate));
             let last = self.batches.last();
             let last_at = last.map(|batch| batch.expires_at.as_millis() - self.pass_ms);
             let spaced_ms = last_at.map_or(0, |at| at + ADMISSION_INTERVAL_MS);

@@ -17,12 +17,14 @@ pub(super) struct RoomIndex {
     /// Filled when the room opens.
     pub(super) departed: DepartedRanks,
     pub(super) waiting: u32,
+    /// A copy of the limit on admissions that the event's orders store.
+    pub(super) pace_per_minute: Option<u32>,
     /// The room's entry in the space's deadlines.
     pub(super) due: Option<Timestamp>,
 }
 
 impl RoomIndex {
-    /// Builds the index of a room. The caller sets `due`.
+    /// Builds the index of a room. The caller sets `due` and the pace.
     pub(super) fn new(room: &Room) -> Self {
         let mut index = Self::default();
         for (number, entry) in (0..).zip(room.entries.iter()) {

@@ -37,7 +37,7 @@ impl WaitingRoomSpace {
                 index
                     .check_equals(&RoomIndex::new(room))
                     .map_err(violation)?;
-                let due = room.next_due(index.waiting, &sale);
+                let due = room.next_due(index, &sale);
                 if due != index.due {
                     return Err(violation(format!("is due at {:?}, not {due:?}", index.due)));
                 }

@@ -39,6 +39,7 @@ pub(crate) mod departures;
 mod entries;
 mod index;
 mod invariants;
+mod pace;
 mod query;
 mod space;
 mod state;

@@ -217,7 +217,7 @@ impl WaitingRoomSpace {
     /// Recomputes the room's next deadline from its state and that of the on-sale.
     pub(super) fn update_deadline(&mut self, event_id: EventId, sale: &OnSaleStatus) {
         let due = match self.room(event_id) {
-            Some((room, index)) => room.next_due(index.waiting, sale),
+            Some((room, index)) => room.next_due(index, sale),
             None => return,
         };
         let Some(index) = self.indexes.get_mut(&event_id) else {

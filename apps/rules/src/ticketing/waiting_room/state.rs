@@ -127,9 +127,9 @@ impl Room {
     }
 
     /// The admission credit at `now`, capped by [`CREDIT_MS_MAX`].
-    pub(super) fn credit_at(&self, now: Timestamp) -> u64 {
+    pub(super) fn credit_at(&self, now: Timestamp, rate_per_minute: u32) -> u64 {
         let elapsed_ms = now.as_millis().saturating_sub(self.credited_at.as_millis());
-        let rate = u64::from(self.rate_per_minute);
+        let rate = u64::from(rate_per_minute);
         let cap = CREDIT_PER_PASS.max(rate * CREDIT_MS_MAX);
         let earned = elapsed_ms.min(cap / rate.max(1) + 1) * rate;
         self.credit.saturating_add(earned).min(cap)

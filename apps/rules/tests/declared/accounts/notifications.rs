@@ -19,7 +19,9 @@ use uuid::Uuid;
 use crate::declared::accounts::logins::{SESSION, send_account, start_session, wait};
 use crate::declared::accounts::profiles::{kinds, profile};
 use crate::declared::test_grid::{TestGrid, euro, user};
-use crate::declared::ticketing::orders::{EVENT, buy, check_out, grid_with_seats, hold, host};
+use crate::declared::ticketing::orders::{
+    EVENT, buy, check_out, checkout_opened, grid_with_seats, hold, host,
+};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -240,6 +242,7 @@ fn a_buyer_is_warned_before_a_hold_expires_and_a_ticket_keeps_its_name() {
     let until = check_out(&mut grid, ann, hold_id)
         .pay_until
         .expect("a payment deadline");
+    grid.finish_job_of(EVENT.0, &checkout_opened());
     let follow = Follow {
         event_id: Some(EVENT),
         hold_id: Some(hold_id),

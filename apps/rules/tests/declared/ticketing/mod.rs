@@ -1,5 +1,6 @@
 //! Tests of events, halls, orders, tickets and refunds.
 
+mod checkout_queue;
 mod dates;
 mod edits_property;
 mod halls;

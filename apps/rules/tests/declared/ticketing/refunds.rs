@@ -23,11 +23,11 @@ use crate::declared::ticketing::theatre::Theatre;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
-fn execute(grid: &mut TestGrid, by: UserId, command: impl Into<Command>) -> Done {
+pub(super) fn execute(grid: &mut TestGrid, by: UserId, command: impl Into<Command>) -> Done {
     grid.submit(by, command.into()).expect("it is allowed")
 }
 
-fn order_of(done: Done) -> Order {
+pub(super) fn order_of(done: Done) -> Order {
     match done {
         Done::Tickets(order::Done::Order(order)) => *order,
         other => panic!("{other:?}"),
@@ -43,7 +43,11 @@ fn page(reference: &str) -> TaskResult {
 }
 
 /// Finishes the oldest matching provider job with `result`, and returns its task.
-fn finish_job(grid: &mut TestGrid, is_target: impl Fn(&Task) -> bool, result: &TaskResult) -> Task {
+pub(super) fn finish_job(
+    grid: &mut TestGrid,
+    is_target: impl Fn(&Task) -> bool,
+    result: &TaskResult,
+) -> Task {
     let open = payment_jobs(grid);
     let found = open.iter().find(|(_, task)| is_target(task));
     let (number, task) = found
@@ -262,7 +266,7 @@ fn a_payment_is_for_the_seats_that_the_buyer_has_chosen_last() {
     assert_eq!(current_order(&mut grid, order.order_id).tickets.len(), 2);
 }
 
-fn joint_checkout(hold_id: HoldId, with: HoldId) -> Checkout {
+pub(super) fn joint_checkout(hold_id: HoldId, with: HoldId) -> Checkout {
     Checkout {
         event_id: EVENT,
         hold_id,
