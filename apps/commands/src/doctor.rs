@@ -1,5 +1,6 @@
-//! Findings about who may confirm the payment of tickets, and about the backlog of notifications.
+//! Findings about who may confirm the payment of tickets, long checkout queues, and the backlog of notifications.
 
+use app_providers::{ATTACHED_CHECKOUT_QUEUES, LongQueue};
 use app_rules::accounts::person::{BACKLOG_BYTES_MAX, BacklogStatus, USER_BACKLOG_MAX};
 use cli_platform::doctor::{Finding, Severity, node_list};
 use cli_platform::status::cluster::{self, AttachedGateway};
@@ -23,6 +24,12 @@ pub(crate) fn check(statuses: &[&NodeStatus], backlogs: &Value) -> Vec<Finding> 
         .iter()
         .filter_map(|status| Some((status.node_id, cluster::gateway(status)?)));
     let mut findings = Vec::from_iter(buyers_confirm(gateways));
+    for queues in statuses
+        .iter()
+        .filter_map(|status| status.attached.get(ATTACHED_CHECKOUT_QUEUES))
+    {
+        findings.extend(long_queues(queues));
+    }
     let now_ms = statuses.iter().map(|status| status.clock_ms).max();
     for backlog in Vec::<PartitionBacklog>::deserialize(backlogs).unwrap_or_default() {
         findings.extend(waiting_notifications(&backlog));
@@ -45,6 +52,26 @@ fn buyers_confirm(gateways: impl Iterator<Item = (u64, AttachedGateway)>) -> Opt
                  (docs/operating/identity.md)"
             .to_owned(),
     })
+}
+
+fn long_queues(attached: &Value) -> Vec<Finding> {
+    let queues = Vec::<LongQueue>::deserialize(attached).unwrap_or_default();
+    let finding = |queue: LongQueue| {
+        Finding {
+        code: "checkouts_wait",
+        severity: Severity::Warning,
+        subject: format!("event {}", queue.event_id),
+        cause: format!(
+            "{} buyers wait about {} s for their payment pages. The event's share of the provider's limit is {} pages a minute",
+            queue.waiting, queue.wait_s, queue.pages_per_minute
+        ),
+        evidence: Vec::new(),
+        action: "if the provider works, add a waiting room with `grid waitingroom create`, or have the provider raise its limit \
+                 and set [payments.limits] (docs/guides/payments.md)"
+            .to_owned(),
+    }
+    };
+    queues.into_iter().map(finding).collect()
 }
 
 fn waiting_notifications(observed: &PartitionBacklog) -> Option<Finding> {
@@ -89,6 +116,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_long_checkout_queue_is_reported() {
+        let event_id = uuid::Uuid::nil();
+        let found = long_queues(
+            &json!([{"event_id": event_id, "waiting": 5_000, "wait_s": 200, "pages_per_minute": 1_500}]),
+        );
+        assert_eq!(found[0].code, "checkouts_wait");
+        assert!(found[0].cause.starts_with("5000 buyers wait about 200 s"));
+    }
 
     #[test]
     fn gateways_that_let_buyers_confirm_their_own_payment_are_reported() {

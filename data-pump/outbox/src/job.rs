@@ -10,11 +10,26 @@ use uuid::Uuid;
 pub struct QueueSpec {
     pub(crate) name: &'static str,
     pub(crate) concurrency: usize,
+    pub(crate) is_fair: bool,
 }
 
 impl QueueSpec {
     pub const fn new(name: &'static str, concurrency: usize) -> Self {
-        Self { name, concurrency }
+        Self {
+            name,
+            concurrency,
+            is_fair: false,
+        }
+    }
+
+    /// For jobs that people queue for. One entity gets at most half of the free slots, so that its crowd blocks no other entity,
+    /// and a job that must be retried stays ahead of those that have not started.
+    #[must_use]
+    pub const fn fair(self) -> Self {
+        Self {
+            is_fair: true,
+            ..self
+        }
     }
 }
 

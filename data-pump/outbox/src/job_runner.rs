@@ -65,9 +65,6 @@ pub trait JobRunner: Debug + Send + Sync {
     fn background_jobs(self: Arc<Self>, _client: &GridClient<Platform>) -> Vec<Task> {
         Vec::new()
     }
-
-    /// Divides the services' rate limits among this many nodes and gateways. Called before each full scan.
-    fn share_rate_limits(&self, _processes: usize) {}
 }
 
 impl JobRunner for NoApps {}

@@ -37,7 +37,7 @@ pub(crate) fn prepare(
     app_settings: &Value,
 ) -> anyhow::Result<Box<dyn ServerExtension>> {
     // The pattern is exhaustive, so that a new setting cannot be forgotten here.
-    let AppSettings {} = AppSettings::deserialize(app_settings)?;
+    let AppSettings { payments } = AppSettings::deserialize(app_settings)?;
     // Before the gateway starts, because its first response must already name the payment providers.
     let providers = match kind {
         ServerKind::Node => Some(Providers::new(&settings.payments).map_err(|error| {
@@ -45,6 +45,7 @@ pub(crate) fn prepare(
         })?),
         ServerKind::StandaloneGateway => for_gateway(&settings.payments),
     };
+    let providers = providers.map(|providers| providers.with_limits(&payments.limits));
     Ok(Box::new(Services { providers }))
 }
 

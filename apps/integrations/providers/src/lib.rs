@@ -3,7 +3,7 @@
 //! All network code for these services is in this crate. The [`sandbox`] is a payment provider for testing, with a real checkout
 //! page that pays or declines, its own ledger, and fault injection.
 //!
-//! Providers have rate limits, so all nodes share one [`budget`](net::budget) per provider, and open payments are polled
+//! Providers have rate limits, so each node has a [`budget`](net::budget) per provider, and open payments are polled
 //! [together](payments::open_payments). Later changes to a payment arrive by [provider webhooks](payments::provider_webhooks) and
 //! by a daily [reconciliation](payments::reconciliation).
 //!
@@ -21,4 +21,6 @@ pub mod sandbox;
 pub use jobs::{AppJobRunner, MAIL_QUEUE};
 pub use mail::{Mailer, PushSender};
 pub use passes::{PassUpdater, SavedPasses, register_google_event};
+pub use payments::limits::LimitSettings;
+pub use payments::pacer::{ATTACHED_CHECKOUT_QUEUES, LongQueue};
 pub use payments::providers::{PaymentOwner, ProviderError, Providers};

@@ -91,7 +91,8 @@ impl Outbox {
         jobs.start(&JOB, |job| run(Arc::new(self), client, stop, job));
     }
 
-    fn classify(&self, body: &[u8]) -> (QueueSpec, JobProfile) {
+    fn classify(&self, job: &OutboxJob) -> (QueueSpec, JobProfile) {
+        let body = &job.body;
         let (receiver, (queue, priority)) = match decode_task(body) {
             Some(Task::UnitWebhook(job)) => (
                 Some(job.webhook.receiver),
@@ -106,7 +107,7 @@ impl Outbox {
         let profile = JobProfile {
             kind: self.kind.job_kind(body),
             priority,
-            receiver,
+            receiver: receiver.or(queue.is_fair.then_some(job.entity)),
         };
         (queue, profile)
     }
@@ -147,7 +148,6 @@ async fn run(
                         .reset_backoff(partition, receiver, now);
                 }
             }
-            outbox.runner.share_rate_limits(client.gateways().len());
             queue_health.refresh(&outbox.progress);
             scheduler.succeeded();
         }
@@ -195,7 +195,7 @@ async fn scan(
 ) {
     let now = Instant::now();
     let is_full_scan = last_queued.is_empty();
-    let mut open_jobs = BTreeSet::new();
+    let mut open_jobs = Vec::new();
     for partition in client.local_partitions() {
         let after = last_queued.get(&partition).copied().unwrap_or(0);
         let Some(OpenJobs {
@@ -224,16 +224,16 @@ async fn scan(
         for job in waiting {
             let job_id = (partition, job.number);
             if !queues.contains(job_id) {
-                let (queue, profile) = outbox.classify(&job.body);
+                let (queue, profile) = outbox.classify(&job);
                 queues.schedule(queue).lock().add(job_id, profile, now);
             }
             if is_full_scan {
-                open_jobs.insert(job_id);
+                open_jobs.push(job_id);
             }
         }
     }
     if is_full_scan {
-        queues.retain(&open_jobs);
+        queues.retain(&BTreeSet::from_iter(open_jobs));
     }
 }
 

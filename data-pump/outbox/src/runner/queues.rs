@@ -62,7 +62,12 @@ impl Queue {
         };
         let mut schedule = self.schedule.lock();
         match ended {
-            Ok((job_id, Some(next))) => schedule.reschedule(job_id, next, Instant::now()),
+            Ok((job_id, Some(next))) => {
+                if self.spec.is_fair {
+                    schedule.promote(job_id);
+                }
+                schedule.reschedule(job_id, next, Instant::now());
+            }
             Ok((job_id, None)) => schedule.end(job_id),
             Err(error) => tracing::error!(%error, "an outbox job waits until the node restarts"),
         }
@@ -168,7 +173,35 @@ mod tests {
 
     use super::*;
     use crate::job::{Priority, WEBHOOK_QUEUE};
-    use crate::runner::schedule::JobProfile;
+    use crate::runner::schedule::{ErrorUpdate, JobProfile};
+
+    #[tokio::test]
+    async fn a_retry_keeps_its_place_only_in_a_fair_queue() {
+        let plain = QueueSpec::new("pages", 1);
+        for (queue, expected) in [(plain, 2), (plain.fair(), 1)] {
+            let mut queues = Queues::new(Progress::default());
+            let profile = JobProfile {
+                kind: JobKind::Payment,
+                priority: Priority::Normal,
+                receiver: None,
+            };
+            let added_at = Instant::now() - Duration::from_millis(1);
+            for number in [1, 2] {
+                let mut schedule = queues.schedule(queue).lock();
+                schedule.add((PartitionId(0), number), profile, added_at);
+            }
+            queues.start_due(|_, _, job_state| {
+                Some(std::future::ready(Some(NextAttempt {
+                    job_state,
+                    pause: Duration::ZERO,
+                    error: ErrorUpdate::Unchanged,
+                })))
+            });
+            queues.join_next().await;
+            let next = queues.schedule(queue).lock().take(Instant::now(), 1);
+            assert_eq!(next.map(|((_, number), _)| number), Some(expected));
+        }
+    }
 
     #[tokio::test]
     async fn a_full_queue_delays_no_other() {

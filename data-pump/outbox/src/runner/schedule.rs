@@ -58,7 +58,7 @@ pub(crate) struct NextAttempt {
 pub(crate) struct JobProfile {
     pub(crate) kind: JobKind,
     pub(crate) priority: Priority,
-    /// The target of a unit's webhook or request. Concurrency is also limited per receiver.
+    /// The target of a unit's webhook or request, or the entity of a job in a fair queue. Concurrency is also limited per receiver.
     pub(crate) receiver: Option<Uuid>,
 }
 
@@ -224,6 +224,13 @@ impl Schedule {
     /// The time of the next attempt.
     pub(crate) fn next(&self) -> Option<Instant> {
         self.due.first_keys().map(|(_, at, _)| at).min()
+    }
+
+    /// Gives a running job the highest priority for its further attempts.
+    pub(crate) fn promote(&mut self, job_id: JobId) {
+        if let Some(job) = self.jobs.get_mut(&job_id).filter(|job| job.at.is_none()) {
+            job.profile.priority = Priority::Urgent;
+        }
     }
 
     /// Reschedules a job after an attempt.

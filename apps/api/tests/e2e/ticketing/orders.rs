@@ -227,3 +227,22 @@ async fn an_event_has_the_time_zone_of_its_venue() {
     assert_eq!(status, StatusCode::BAD_REQUEST, "{refused}");
     grid.stop().await;
 }
+
+#[tokio::test]
+async fn a_waiting_room_gets_the_providers_pace_which_only_staff_see() {
+    let grid = Grid::start().await;
+    let _provider = provider(&grid).await;
+    let event = grid.event(60).await;
+    let room = format!("/v1/events/{event}/waiting-room");
+    grid.post(&room, host(), json!({"rate_per_minute": 240_000}))
+        .await;
+    let path = format!("/v1/orders/queue?event_id={event}");
+    let read = async |by| grid.call(Method::GET, &path, Some(by), &[], None).await;
+    with_timeout("a pace", async {
+        while read(host()).await.1["pace"]["pages_per_minute"] != 120_000 {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    })
+    .await;
+    assert_eq!(read(person(1)).await.0, StatusCode::NOT_FOUND);
+}

@@ -4,7 +4,7 @@ mod mail;
 mod payments;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use app_rules::accounts::person::{self, MailKind};
 use app_rules::domains::{Task, decode_task};
@@ -21,11 +21,11 @@ use processing_unit::messages::JobKind;
 use crate::mail::{CONNECTIONS_MAX, Mailer, drop_if_stale};
 use crate::net::service::Retry;
 use crate::passes::PassUpdater;
-use crate::payments::providers::{PaymentDomain, Providers};
-use crate::payments::reconciliation;
+use crate::payments::providers::{ConfiguredProvider, PaymentDomain, Providers};
+use crate::payments::{pacer, reconciliation};
 
-/// The jobs of buyers who wait for a checkout page, or have returned from one. This and the next two limits only bound memory; the
-/// providers' budgets limit the request rate.
+/// The jobs that finish a payment. They never wait behind new pages, which have a queue for each provider. This and the next two
+/// limits only bound memory; the providers' budgets limit the request rate.
 const CHECKOUT_QUEUE: QueueSpec = QueueSpec::new("checkouts", 1_024);
 const WATCH_QUEUE: QueueSpec = QueueSpec::new("watches", 16_384);
 /// Refunds and releases of holds have their own queue, so that they delay no buyer.
@@ -82,7 +82,9 @@ impl AppJobRunner {
             // The platform delivers a unit's webhook itself.
             None | Some(Task::UnitWebhook(_) | Task::UnitRequest(_)) => Step::unknown_job(),
             Some(Task::Wallet(task)) => pay((PaymentDomain::Wallet, task)).await,
-            Some(Task::Order(task)) => pay((PaymentDomain::Order, task)).await,
+            Some(Task::Order(task)) => {
+                payments::attempt_for_order(client, &self.providers, (attempt, job.at), task).await
+            }
             Some(Task::Saleroom(task)) => pay((PaymentDomain::Sale, task)).await,
             Some(Task::Mail(mail)) => {
                 let is_login = mail.kind == MailKind::LoginCode;
@@ -137,6 +139,12 @@ impl JobRunner for AppJobRunner {
             Some(Task::Push(push)) => return (PUSH_QUEUE, priority(push.says.kind)),
             Some(Task::Signal(_) | Task::UnitWebhook(_) | Task::UnitRequest(_)) => WEBHOOK_QUEUE,
             Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => match task {
+                payment::Task::Open { money, .. } => {
+                    let provider = self.providers.for_currency(money.currency);
+                    provider
+                        .and_then(ConfiguredProvider::page_queue)
+                        .unwrap_or(CHECKOUT_QUEUE)
+                }
                 payment::Task::Watch { .. } => WATCH_QUEUE,
                 payment::Task::Refund { .. }
                 | payment::Task::Follow { .. }
@@ -156,7 +164,12 @@ impl JobRunner for AppJobRunner {
     }
 
     fn is_down(&self, queue: QueueSpec) -> bool {
-        queue == MAIL_QUEUE && self.mailer.as_ref().is_some_and(Mailer::is_server_down)
+        if queue == MAIL_QUEUE {
+            return self.mailer.as_ref().is_some_and(Mailer::is_server_down);
+        }
+        self.providers.all.iter().any(|entry| {
+            entry.page_failures.is_down(Instant::now()) && entry.page_queue() == Some(queue)
+        })
     }
 
     fn job_kinds(&self) -> &'static [JobKind] {
@@ -174,13 +187,16 @@ impl JobRunner for AppJobRunner {
     }
 
     fn queues(&self) -> Vec<(QueueSpec, &'static JobSpec)> {
-        vec![
+        let mut queues = vec![
             (CHECKOUT_QUEUE, &PAYMENTS),
             (WATCH_QUEUE, &PAYMENTS),
             (REFUND_QUEUE, &PAYMENTS),
             (MAIL_QUEUE, &NOTIFICATIONS),
             (PUSH_QUEUE, &NOTIFICATIONS),
-        ]
+        ];
+        let providers = self.providers.all.iter();
+        queues.extend(providers.filter_map(|entry| Some((entry.page_queue()?, &PAYMENTS))));
+        queues
     }
 
     fn background_jobs(self: Arc<Self>, client: &GridClient<Platform>) -> Vec<jobs::Task> {
@@ -190,16 +206,16 @@ impl JobRunner for AppJobRunner {
             // No provider lists its open payments.
             job.finish();
         });
+        let (providers, grid) = (self.providers.clone(), client.for_space::<Unit>());
+        let pacing = jobs.run_for(&PAYMENTS, "pacing", |job| async move {
+            pacer::run(&grid, &providers, &job).await;
+        });
         let (providers, client) = (self.providers.clone(), client.for_space::<Unit>());
         let reconciling = jobs.run_for(&PAYMENTS, "reconciliation", |job| async move {
             reconciliation::run(&client, &providers, &job).await;
         });
         let probing = jobs.run(&PROBES, |job| self.probe_idle(job));
-        vec![polling, reconciling, probing]
-    }
-
-    fn share_rate_limits(&self, processes: usize) {
-        self.providers.share_among(processes);
+        vec![polling, pacing, reconciling, probing]
     }
 }
 

@@ -1,21 +1,29 @@
 //! Outbox jobs that call a payment provider, and how often they poll it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use app_rules::accounts::person;
 use app_rules::payments::payment::{self, TaskResult};
-use app_rules::{LEVEL_PAYMENT_TRACKING, Unit, UserId};
+use app_rules::{EventId, LEVEL_PAYMENT_TRACKING, Unit, UserId};
 use grid::GridClient;
 use grid_core::Timestamp;
 use outbox::{JobAttempt, Step};
 use processing_unit::jobs::encode_result;
 
 use super::mail;
+use crate::net::service::IsWanted;
 use crate::payments::providers::{Attempt, PaymentDomain, Providers};
-use crate::payments::tasks::WaitOutcome;
+use crate::payments::tasks::{AddressUse, WaitOutcome};
 
 /// How long a refund that is pending at a bank is followed, in ms.
 const FOLLOW_MS_MAX: u64 = 40 * 86_400_000;
+/// How long a payment page waits for an email address that it can do without.
+const PREFILL_TIMEOUT: Duration = Duration::from_millis(500);
+/// The pause of a failed check of a payment grows by this step. With the outbox's doubling pauses, a buyer who has paid would wait
+/// as long again as the outage lasted.
+const CHECK_BACKOFF_STEP: Duration = Duration::from_millis(500);
+const CHECK_BACKOFF_MAX: Duration = Duration::from_secs(60);
 
 /// The polling interval of a slow operation, as a share of the time that it has taken so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +52,81 @@ impl PollInterval {
     fn pause(self, elapsed_ms: u64) -> Duration {
         Duration::from_millis((elapsed_ms / self.divisor).clamp(self.ms_min, self.ms_max))
     }
+}
+
+/// Runs a job of an order, unless the order no longer needs it.
+pub(super) async fn attempt_for_order(
+    client: &GridClient<Unit>,
+    providers: &Providers,
+    (job_attempt, since): (JobAttempt, Timestamp),
+    task: &payment::Task,
+) -> Step {
+    let partition = client.layout().partition_of(job_attempt.entity);
+    let is_obsolete = {
+        let (client, task) = (client.clone(), task.clone());
+        move || {
+            client.look_at_led(partition, |unit: &Unit| {
+                unit.domains()
+                    .orders
+                    .is_obsolete(EventId(job_attempt.entity), &task)
+            })
+        }
+    };
+    if is_obsolete() == Some(true) {
+        return Step::DoneBatched(encode_result(&TaskResult::NotYet));
+    }
+    let first_poll_at = since + PAYER_POLLING.ms_min;
+    match task {
+        payment::Task::Open {
+            until: Some(until), ..
+        } if *until <= job_attempt.now => {
+            return Step::Done(encode_result(&TaskResult::Lapsed));
+        }
+        // A page that has just opened cannot be paid yet.
+        payment::Task::Watch { .. }
+            if (since..first_poll_at).contains(&job_attempt.now)
+                && !providers.polls_in_bulk(task) =>
+        {
+            return Step::Again(Duration::from_millis(
+                first_poll_at.millis_since(job_attempt.now),
+            ));
+        }
+        _ => {}
+    }
+    // `None` means that another node leads now, and runs the job.
+    let is_wanted: IsWanted = Arc::new(move || is_obsolete() == Some(false));
+    let providers = providers.only_while(&is_wanted);
+    attempt(
+        client,
+        &providers,
+        (job_attempt, since),
+        (PaymentDomain::Order, task),
+    )
+    .await
+}
+
+async fn payer_address(
+    client: &GridClient<Unit>,
+    (user, address_use): (UserId, AddressUse),
+) -> Result<Option<String>, String> {
+    let query = Box::pin(mail::addressee(client, person::Query::Payer { user }));
+    let addressee = match address_use {
+        AddressUse::Receipt => query.await?,
+        AddressUse::Prefill => {
+            let response = tokio::time::timeout(PREFILL_TIMEOUT, query).await;
+            response.ok().and_then(Result::ok).flatten()
+        }
+    };
+    Ok(addressee.map(|addressee| addressee.mail))
+}
+
+/// `None` for the outbox's usual backoff.
+fn retry_pause(task: &payment::Task, failures: u32) -> Option<Duration> {
+    let is_check = matches!(
+        task,
+        payment::Task::Look { .. } | payment::Task::Watch { until: Some(_), .. }
+    );
+    is_check.then(|| (CHECK_BACKOFF_STEP * failures.saturating_add(1)).min(CHECK_BACKOFF_MAX))
 }
 
 /// Runs a payment job at its provider.
@@ -95,8 +178,8 @@ pub(super) async fn attempt(
     let owner = (domain == PaymentDomain::Wallet).then_some(UserId(job_attempt.entity));
     let address = match providers.addressee(task, owner) {
         None => None,
-        Some(user) => match mail::addressee(client, person::Query::Payer { user }).await {
-            Ok(addressee) => addressee.map(|addressee| addressee.mail),
+        Some(payer) => match payer_address(client, payer).await {
+            Ok(address) => address,
             Err(why) => return Step::Unreachable(None, why),
         },
     };
@@ -110,13 +193,16 @@ pub(super) async fn attempt(
     match attempted {
         Attempt::Done(result) => Step::Done(encode_result(&result)),
         Attempt::NotYet => {
-            let pause = interval.pause(elapsed_ms);
+            let booked = providers.book_poll(task).unwrap_or_default();
+            let pause = interval.pause(elapsed_ms).max(booked);
             let left_ms = until.map(|until| until.millis_since(job_attempt.now));
             let left = left_ms.filter(|left_ms| *left_ms > 0);
             Step::Again(left.map_or(pause, |left_ms| pause.min(Duration::from_millis(left_ms))))
         }
         Attempt::Busy => Step::Busy,
-        Attempt::Failed(reason) => Step::Unreachable(None, reason),
+        Attempt::Failed(reason) => {
+            Step::Unreachable(retry_pause(task, job_attempt.failures), reason)
+        }
         Attempt::RetryAfter(delay, reason) => Step::Unreachable(Some(delay), reason),
         Attempt::Rejected(reason) | Attempt::QuotaExceeded(reason) => Step::Rejected(reason),
     }

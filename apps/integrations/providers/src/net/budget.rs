@@ -1,41 +1,38 @@
-//! An adaptive rate limit per provider, which all nodes share without coordination.
+//! A node's rate and concurrency limits for one provider. Waiting requests are served by priority, then in order of arrival.
 //!
-//! Each node starts with its share of the provider's limit. A node with more demand raises its rate a little every second, and
-//! backs off when the provider throttles it. Busy nodes thus get the capacity that others leave unused.
+//! Each node may use the provider's whole limit, because usually one node leads the busy event. When the provider throttles it, a
+//! node halves its rate and recovers gradually. Only payment pages are divided among nodes beforehand, by the pacer.
+//!
+//! The outbox's queues and the limit on concurrent webhooks bound the number of waiting requests.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::sync::oneshot;
 
+/// The endpoint that opens payment pages, at every provider.
+pub(crate) const PAGE_ENDPOINT: &str = "open";
 /// The burst of a budget, in seconds of its rate.
 const BURST_S: f64 = 0.5;
-/// Under demand and without rate-limit errors, a budget grows to the provider's maximum in this many seconds.
-const GROWTH_S: f64 = 20.0;
+/// A throttled rate recovers fully within this many seconds.
+const RECOVERY_S: f64 = 20.0;
 /// A node's lowest rate, in requests per second.
 const RATE_MIN: f64 = 1.0;
-/// The most concurrent requests, which providers limit too.
-const IN_FLIGHT_MAX: usize = 64;
-const IN_FLIGHT_RETRY_DELAY: Duration = Duration::from_millis(5);
-/// The longest sleep of a queued request, after which the budget may have grown.
-const SLEEP_MAX: Duration = Duration::from_millis(250);
-/// The requests of one endpoint and priority that poll for their turn. Later ones sleep in order of arrival: each poll counts the
-/// requests ahead, so thousands of open payments would keep a core busy.
-const POLLING_MAX: usize = 32;
+/// How often new tokens are handed out while requests wait.
+const TICK: Duration = Duration::from_millis(20);
 
-/// A request's priority, highest first.
+/// A request's priority, highest first. Finishing a payment goes before starting one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
-    /// A buyer is back from paying.
+    /// A buyer is back from paying, or a webhook has reported the payment.
     BuyerReturned,
-    /// Opens the checkout page that a buyer waits for.
-    Open,
-    /// Closes an expired payment.
+    /// Closes an expired payment, whose seats wait for that.
     End,
     /// Polls all open payments with one list.
     BulkPoll,
+    /// Opens the checkout page that a buyer waits for.
+    Open,
     /// Polls one open payment.
     Watch,
     /// A refund, a receipt, or the end of a card hold.
@@ -44,234 +41,269 @@ pub(crate) enum Urgency {
     Review,
 }
 
-/// A provider's rate limits, in requests per second.
+impl Urgency {
+    /// How many eighths of the concurrent requests may have this priority, and how many may be in use when one of them starts.
+    /// Pages and polls thus cannot starve each other, and both leave room for buyers who have paid.
+    const fn eighths(self) -> (usize, usize) {
+        match self {
+            Self::BuyerReturned | Self::End | Self::BulkPoll => (8, 8),
+            Self::Open => (5, 7),
+            Self::Watch => (2, 7),
+            Self::Refund | Self::Review => (7, 7),
+        }
+    }
+}
+
+/// A provider's limits.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Limits {
-    /// For all endpoints together.
+    /// Requests per second, for all endpoints together.
     pub(crate) account: f64,
-    /// For each endpoint.
+    /// Requests per second, for each endpoint.
     pub(crate) endpoint: f64,
+    /// Requests in flight.
+    pub(crate) concurrent: usize,
 }
 
 /// The rate limit of an endpoint or of the account. Each request takes one token.
 #[derive(Debug)]
 struct TokenBucket {
-    /// The provider's limit for all nodes together.
     rate_max: f64,
-    rate: f64,
+    /// The part of `rate_max` that throttling has left, up to 1.
+    fraction: f64,
     tokens: f64,
     at: Instant,
-    /// Whether a request has had to wait since the last refill.
-    has_demand: bool,
     paused_until: Option<Instant>,
 }
 
 impl TokenBucket {
-    fn new(rate_max: f64, nodes: f64, now: Instant) -> Self {
-        let rate = (rate_max / nodes).max(RATE_MIN);
+    fn new(rate_max: f64, now: Instant) -> Self {
         Self {
             rate_max,
-            rate,
-            tokens: (rate * BURST_S).max(1.0),
+            fraction: 1.0,
+            tokens: (rate_max * BURST_S).max(1.0),
             at: now,
-            has_demand: false,
             paused_until: None,
         }
     }
 
-    fn refill(&mut self, now: Instant) {
-        let open_since = self.paused_until.max(Some(self.at)).unwrap_or(now);
+    fn refill(&mut self, now: Instant) -> &mut Self {
+        let open_since = self
+            .paused_until
+            .map_or(self.at, |until| until.max(self.at));
         let passed_s = now.saturating_duration_since(open_since).as_secs_f64();
-        self.at = now;
-        if std::mem::take(&mut self.has_demand) {
-            let more = self.rate_max * passed_s.min(1.0) / GROWTH_S;
-            self.rate = (self.rate + more).min(self.rate_max);
-        }
-        let tokens_max = (self.rate * BURST_S).max(1.0);
-        self.tokens = (self.tokens + passed_s * self.rate).min(tokens_max);
+        self.at = self.at.max(now);
+        self.fraction = (self.fraction + passed_s / RECOVERY_S).min(1.0);
+        let rate = (self.rate_max * self.fraction).max(RATE_MIN);
+        self.tokens = (self.tokens + passed_s * rate).min((rate * BURST_S).max(1.0));
+        self
     }
 
-    /// The time until a token is free for a request that has `before` others ahead of it.
-    fn wait(&mut self, before: usize, now: Instant) -> Duration {
-        self.refill(now);
-        if let Some(until) = self.paused_until.filter(|until| now < *until) {
-            return until - now;
-        }
-        let missing = before as f64 + 1.0 - self.tokens;
-        if missing <= 0.0 {
-            return Duration::ZERO;
-        }
-        self.has_demand = true;
-        Duration::from_secs_f64(missing / self.rate)
+    fn is_paused(&self) -> bool {
+        self.paused_until.is_some_and(|until| self.at < until)
+    }
+
+    fn has_token(&self) -> bool {
+        self.tokens >= 1.0 && !self.is_paused()
     }
 
     /// Halves the rate, and blocks requests for `pause`.
-    fn back_off(&mut self, pause: Duration, now: Instant) {
+    fn back_off(&mut self, pause: Duration) {
         // Concurrent requests are throttled together, and halve the rate only once.
-        if self.paused_until.is_none_or(|until| until <= now) {
-            self.rate = (self.rate / 2.0).max(RATE_MIN);
+        if !self.is_paused() {
+            self.fraction /= 2.0;
         }
         self.tokens = self.tokens.min(1.0);
-        self.paused_until = self.paused_until.max(Some(now + pause));
+        self.paused_until = self.paused_until.max(Some(self.at + pause));
     }
 }
 
-/// A queued request: its endpoint, its priority and its order of arrival.
-type Rank = (&'static str, Urgency, u64);
+/// A priority and an endpoint.
+type Lane = (Urgency, &'static str);
 
 #[derive(Debug)]
 struct Limiter {
     limits: Limits,
-    nodes: f64,
     account: TokenBucket,
     endpoints: BTreeMap<&'static str, TokenBucket>,
-    waiting: BTreeSet<Rank>,
-    /// The places in `waiting`: see [`POLLING_MAX`].
-    places: BTreeMap<(&'static str, Urgency), Arc<Semaphore>>,
+    /// Each lane's requests, by their number of arrival.
+    waiting: BTreeMap<Lane, BTreeMap<u64, oneshot::Sender<()>>>,
     arrivals: u64,
-    in_flight: usize,
+    /// By priority.
+    in_flight: [usize; Urgency::Review as usize + 1],
 }
 
 impl Limiter {
     fn new(limits: Limits, now: Instant) -> Self {
         Self {
             limits,
-            nodes: 1.0,
-            account: TokenBucket::new(limits.account, 1.0, now),
+            account: TokenBucket::new(limits.account, now),
             endpoints: BTreeMap::new(),
-            waiting: BTreeSet::new(),
-            places: BTreeMap::new(),
+            waiting: BTreeMap::new(),
             arrivals: 0,
-            in_flight: 0,
+            in_flight: Default::default(),
         }
     }
 
-    fn places(&mut self, endpoint: &'static str, urgency: Urgency) -> Arc<Semaphore> {
-        let known = self.places.entry((endpoint, urgency));
-        Arc::clone(known.or_insert_with(|| Arc::new(Semaphore::new(POLLING_MAX))))
-    }
-
-    fn enqueue(&mut self, endpoint: &'static str, urgency: Urgency) -> Rank {
+    fn enqueue(&mut self, lane: Lane) -> (u64, oneshot::Receiver<()>) {
+        let (sender, admitted) = oneshot::channel();
         self.arrivals += 1;
-        let rank = (endpoint, urgency, self.arrivals);
-        self.waiting.insert(rank);
-        rank
+        self.waiting
+            .entry(lane)
+            .or_default()
+            .insert(self.arrivals, sender);
+        (self.arrivals, admitted)
     }
 
     fn endpoint(&mut self, endpoint: &'static str, now: Instant) -> &mut TokenBucket {
-        let (rate_max, nodes) = (self.limits.endpoint, self.nodes);
+        let rate_max = self.limits.endpoint;
         let known = self.endpoints.entry(endpoint);
-        known.or_insert_with(|| TokenBucket::new(rate_max, nodes, now))
+        known
+            .or_insert_with(|| TokenBucket::new(rate_max, now))
+            .refill(now)
     }
 
-    /// Admits a request if it is its turn, or returns its minimum wait.
-    fn try_admit(&mut self, rank: Rank, now: Instant) -> Option<Duration> {
-        let (endpoint, urgency, _) = rank;
-        if self.in_flight >= IN_FLIGHT_MAX {
-            return Some(IN_FLIGHT_RETRY_DELAY);
+    /// Admits all requests that the limits allow. The cost does not grow with the number that keep waiting.
+    fn admit(&mut self, now: Instant) {
+        self.account.refill(now);
+        let limits = self.limits;
+        let slots = |eighths: usize| (limits.concurrent * eighths).div_ceil(8);
+        for (&(urgency, endpoint), requests) in &mut self.waiting {
+            let bucket = self.endpoints.entry(endpoint);
+            let bucket = bucket.or_insert_with(|| TokenBucket::new(limits.endpoint, now));
+            bucket.refill(now);
+            let (own, all) = urgency.eighths();
+            while bucket.has_token()
+                && self.account.has_token()
+                && self.in_flight[urgency as usize] < slots(own)
+                && self.in_flight.iter().sum::<usize>() < slots(all)
+                && let Some((_, request)) = requests.pop_first()
+            {
+                bucket.tokens -= 1.0;
+                self.account.tokens -= 1.0;
+                self.in_flight[urgency as usize] += 1;
+                // A cancelled request frees its slot when its permit is dropped.
+                let _ = request.send(());
+            }
         }
-        let first = (endpoint, Urgency::BuyerReturned, 0);
-        let before = self.waiting.range(first..rank).count();
-        let wait = self.endpoint(endpoint, now).wait(before, now);
-        // Background requests leave room for urgent ones.
-        let is_background = urgency >= Urgency::BulkPoll;
-        let reserved = usize::from(is_background && self.account.rate > 2.0 / BURST_S);
-        let wait = wait.max(self.account.wait(reserved, now));
-        if !wait.is_zero() {
-            return Some(wait);
-        }
-        self.waiting.remove(&rank);
-        self.account.tokens -= 1.0;
-        self.endpoint(endpoint, now).tokens -= 1.0;
-        self.in_flight += 1;
-        None
     }
 }
 
-/// This node's share of a provider's rate limits.
 #[derive(Debug)]
-pub(crate) struct Budget(Mutex<Limiter>);
-
-/// A request's place in the queue.
-struct QueuedRequest<'a>(&'a Budget, Rank);
-
-impl Drop for QueuedRequest<'_> {
-    fn drop(&mut self) {
-        self.0.0.lock().waiting.remove(&self.1);
-    }
+pub(crate) struct Budget {
+    limiter: Mutex<Limiter>,
+    /// Held by the one waiting request that runs the timer for all.
+    timer: tokio::sync::Mutex<()>,
 }
 
-/// A request that may be sent, until this is dropped.
+/// A request's place in the queue, and then its slot among the requests in flight.
 #[derive(Debug)]
-pub(crate) struct Permit<'a>(&'a Budget);
+pub(crate) struct Permit<'a> {
+    budget: &'a Budget,
+    lane: Lane,
+    number: u64,
+}
+
+impl Permit<'_> {
+    /// Passes the tokens of a request that is not sent to the next one.
+    pub(crate) fn return_unused(self) {
+        let mut limiter = self.budget.limiter.lock();
+        limiter.account.tokens += 1.0;
+        limiter.endpoint(self.lane.1, Instant::now()).tokens += 1.0;
+    }
+}
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        self.0.0.lock().in_flight -= 1;
+        let mut limiter = self.budget.limiter.lock();
+        let requests = limiter.waiting.entry(self.lane).or_default();
+        if requests.remove(&self.number).is_none() {
+            limiter.in_flight[self.lane.0 as usize] -= 1;
+            limiter.admit(Instant::now());
+        }
     }
 }
 
 impl Budget {
     pub(crate) fn new(limits: Limits) -> Self {
-        Self(Mutex::new(Limiter::new(limits, Instant::now())))
+        Self {
+            limiter: Mutex::new(Limiter::new(limits, Instant::now())),
+            timer: tokio::sync::Mutex::default(),
+        }
     }
 
-    /// Divides the limits among `nodes` nodes, including this one.
-    pub(crate) fn share_among(&self, nodes: usize) {
-        let nodes = nodes.max(1) as f64;
-        let limiter = &mut *self.0.lock();
-        if (limiter.nodes - nodes).abs() < f64::EPSILON {
-            return;
-        }
-        limiter.nodes = nodes;
-        let now = Instant::now();
-        for bucket in limiter.endpoints.values_mut().chain([&mut limiter.account]) {
-            *bucket = TokenBucket {
-                paused_until: bucket.paused_until,
-                ..TokenBucket::new(bucket.rate_max, nodes, now)
-            };
-        }
+    pub(crate) fn limits(&self) -> Limits {
+        self.limiter.lock().limits
+    }
+
+    /// Limits this node to a share of the provider's payment pages, from 0 to 1.
+    pub(crate) fn set_page_share(&self, share: f64) {
+        let mut limiter = self.limiter.lock();
+        let rate_max = limiter.limits.endpoint * share;
+        limiter.endpoint(PAGE_ENDPOINT, Instant::now()).rate_max = rate_max;
+    }
+
+    /// The part of the rate of pages that the provider's throttling has left, up to 1.
+    pub(crate) fn page_fraction(&self) -> f64 {
+        let (mut limiter, now) = (self.limiter.lock(), Instant::now());
+        let of_account = limiter.account.refill(now).fraction;
+        limiter
+            .endpoint(PAGE_ENDPOINT, now)
+            .fraction
+            .min(of_account)
     }
 
     /// Waits until a request to an endpoint may be sent.
     pub(crate) async fn acquire(&self, endpoint: &'static str, urgency: Urgency) -> Permit<'_> {
-        let places = self.0.lock().places(endpoint, urgency);
-        let _place = places.acquire().await;
-        let rank = self.0.lock().enqueue(endpoint, urgency);
-        let waiting = QueuedRequest(self, rank);
+        let lane = (urgency, endpoint);
+        let (number, admitted) = self.limiter.lock().enqueue(lane);
+        let permit = Permit {
+            budget: self,
+            lane,
+            number,
+        };
+        self.admit();
+        tokio::select! {
+            biased;
+            _ = admitted => {}
+            () = self.run_timer() => {}
+        }
+        permit
+    }
+
+    fn admit(&self) {
+        self.limiter.lock().admit(Instant::now());
+    }
+
+    /// Never returns.
+    async fn run_timer(&self) {
+        let _timer = self.timer.lock().await;
         loop {
-            let wait = self.0.lock().try_admit(waiting.1, Instant::now());
-            match wait {
-                None => return Permit(self),
-                Some(wait) => tokio::time::sleep(wait.min(SLEEP_MAX)).await,
-            }
+            tokio::time::sleep(TICK).await;
+            self.admit();
         }
     }
 
-    /// Whether a new request would have to wait.
+    /// Whether an endpoint's rate is used up, so that a new request would have to wait.
     pub(crate) fn is_busy(&self, endpoint: &'static str) -> bool {
-        let now = Instant::now();
-        let mut limiter = self.0.lock();
-        let has_room = limiter.endpoint(endpoint, now).wait(0, now).is_zero();
-        !has_room || limiter.waiting.iter().any(|(waits, ..)| *waits == endpoint)
+        let (mut limiter, now) = (self.limiter.lock(), Instant::now());
+        limiter.admit(now);
+        !limiter.endpoint(endpoint, now).has_token()
     }
 
     /// Backs off after the provider has throttled an endpoint, or with `None` the whole account.
     pub(crate) fn back_off(&self, endpoint: Option<&'static str>, pause: Duration) {
-        let now = Instant::now();
-        let mut limiter = self.0.lock();
+        let (mut limiter, now) = (self.limiter.lock(), Instant::now());
         let bucket = match endpoint {
             Some(endpoint) => limiter.endpoint(endpoint, now),
-            None => &mut limiter.account,
+            None => limiter.account.refill(now),
         };
-        bucket.back_off(pause, now);
+        bucket.back_off(pause);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::VecDeque;
-
     use futures_util::FutureExt as _;
 
     use super::*;
@@ -279,111 +311,100 @@ mod tests {
     const STRIPE: Limits = Limits {
         account: 100.0,
         endpoint: 25.0,
+        concurrent: 64,
     };
+    const PAGES: Lane = (Urgency::Open, PAGE_ENDPOINT);
+    const CHECKS: Lane = (Urgency::BuyerReturned, "session");
+    const POLLS: Lane = (Urgency::Watch, "session");
 
-    /// The number of queued requests that are admitted within `ms`.
-    fn admitted_within(
-        limiter: &mut Limiter,
-        ranks: &mut VecDeque<Rank>,
-        from: Instant,
-        ms: u64,
-    ) -> usize {
-        let before = ranks.len();
-        for at in (0..ms).step_by(50) {
-            let now = from + Duration::from_millis(at);
-            while let Some(rank) = ranks.pop_front() {
-                if limiter.try_admit(rank, now).is_some() {
-                    ranks.push_front(rank);
-                    break;
-                }
-            }
-            limiter.in_flight = 0;
+    fn enqueue(limiter: &mut Limiter, lane: Lane, count: usize) {
+        for _ in 0..count {
+            drop(limiter.enqueue(lane));
         }
-        before - ranks.len()
+    }
+
+    /// The number of pages that are admitted within a second, if requests take no time.
+    fn pages_from(limiter: &mut Limiter, from: Instant) -> usize {
+        let before = limiter.waiting[&PAGES].len();
+        for tick in 0..50 {
+            limiter.admit(from + TICK * tick);
+            limiter.in_flight = Default::default();
+        }
+        before - limiter.waiting[&PAGES].len()
     }
 
     #[test]
-    fn a_node_starts_with_its_share_and_grows_into_unused_capacity() {
+    fn a_node_starts_with_the_whole_rate_and_recovers_from_throttling() {
         let start = Instant::now();
+        let at = |s| start + Duration::from_secs(s);
         let mut limiter = Limiter::new(STRIPE, start);
-        limiter.nodes = 5.0;
-        let mut ranks: VecDeque<_> = (0..1_000)
-            .map(|_| limiter.enqueue("session", Urgency::BuyerReturned))
-            .collect();
-        let first = admitted_within(&mut limiter, &mut ranks, start, 1_000);
-        assert!((5..=9).contains(&first), "{first}: 5 a second, and a burst");
-        let mut last = 0;
-        for second in 1..30 {
-            let from = start + Duration::from_secs(second);
-            last = admitted_within(&mut limiter, &mut ranks, from, 1_000);
-        }
-        assert!((24..=26).contains(&last), "{last}: all that Stripe allows");
-        let now = start + Duration::from_secs(30);
-        let pause = Duration::from_secs(2);
+        enqueue(&mut limiter, PAGES, 1_000);
+        assert!(
+            (36..=37).contains(&pages_from(&mut limiter, at(0))),
+            "with a burst"
+        );
+        assert!((24..=26).contains(&pages_from(&mut limiter, at(1))));
         for _ in 0..3 {
             // Three requests in flight get the error, and it counts once.
-            limiter.endpoint("session", now).back_off(pause, now);
+            limiter
+                .endpoint(PAGE_ENDPOINT, at(2))
+                .back_off(Duration::from_secs(1));
         }
-        assert_eq!(admitted_within(&mut limiter, &mut ranks, now, 1_999), 0);
-        let later = admitted_within(&mut limiter, &mut ranks, now + pause, 1_000);
-        assert!((11..=15).contains(&later), "{later}: half of it");
+        let later: Vec<_> = (2..15).map(|s| pages_from(&mut limiter, at(s))).collect();
+        assert!(matches!(later[..], [0, 12..=14, .., 24..=26]), "{later:?}");
     }
 
     #[test]
-    fn the_urgent_go_first_and_find_room_beside_others() {
+    fn finishing_payments_takes_the_accounts_tokens_before_new_pages() {
         let now = Instant::now();
-        let mut limiter = Limiter::new(STRIPE, now);
-        let refunds: Vec<_> = (0..200)
-            .map(|_| limiter.enqueue("refund", Urgency::Refund))
-            .collect();
-        let mut later: Vec<_> = (0..20)
-            .map(|_| limiter.enqueue("session", Urgency::Watch))
-            .collect();
-        let buyer = limiter.enqueue("session", Urgency::BuyerReturned);
-        for rank in refunds {
-            limiter.try_admit(rank, now);
-        }
-        limiter.in_flight = 0;
-        assert_eq!(limiter.try_admit(buyer, now), None, "beside 200 refunds");
-        later.retain(|rank| limiter.try_admit(*rank, now).is_some());
-        assert_eq!(later.len(), 9, "the rest of half a second's room");
-        let another = limiter.enqueue("session", Urgency::BuyerReturned);
-        let waits = |limiter: &mut Limiter, rank| limiter.try_admit(rank, now).expect("no room");
-        assert!(waits(&mut limiter, another) < waits(&mut limiter, later[0]));
+        let mut limiter = Limiter::new(
+            Limits {
+                account: 24.0,
+                ..STRIPE
+            },
+            now,
+        );
+        enqueue(&mut limiter, PAGES, 100);
+        enqueue(&mut limiter, CHECKS, 10);
+        limiter.admit(now);
+        assert_eq!(
+            [CHECKS, PAGES].map(|lane| limiter.waiting[&lane].len()),
+            [0, 98]
+        );
     }
 
-    #[tokio::test]
-    async fn a_cancelled_request_leaves_the_queue() {
-        let budget = Budget::new(Limits {
-            account: 2.0,
-            endpoint: 2.0,
+    #[test]
+    fn slow_pages_and_polls_leave_slots_for_each_other_and_for_buyers_who_have_paid() {
+        let now = Instant::now();
+        let (account, endpoint) = (4_000.0, 2_000.0);
+        let mut limiter = Limiter::new(
+            Limits {
+                account,
+                endpoint,
+                ..STRIPE
+            },
+            now,
+        );
+        let in_flight = [POLLS, PAGES, CHECKS].map(|lane| {
+            enqueue(&mut limiter, lane, 100);
+            limiter.admit(now);
+            limiter.in_flight[lane.0 as usize]
         });
-        let permit = budget.acquire("refund", Urgency::Refund).await;
-        assert!(budget.is_busy("refund"));
-        assert!(!budget.is_busy("session"));
-        let second = budget.acquire("refund", Urgency::Refund);
-        tokio::select! {
-            biased;
-            _ = second => panic!("there is no room"),
-            () = std::future::ready(()) => {}
-        }
-        assert!(budget.0.lock().waiting.is_empty());
-        drop(permit);
-        assert_eq!(budget.0.lock().in_flight, 0);
+        assert_eq!(in_flight, [16, 40, 8]);
     }
 
     #[tokio::test]
-    async fn only_the_head_of_a_long_queue_polls_and_a_buyer_passes_it() {
-        let budget = Budget::new(STRIPE);
-        budget.0.lock().in_flight = IN_FLIGHT_MAX;
-        let watch = |_| Box::pin(budget.acquire("session", Urgency::Watch));
-        let mut watches: Vec<_> = (0..POLLING_MAX + 5).map(watch).collect();
-        for watch in &mut watches {
-            assert!(watch.now_or_never().is_none());
-        }
-        assert_eq!(budget.0.lock().waiting.len(), POLLING_MAX);
-        budget.0.lock().in_flight = 0;
-        let buyer = budget.acquire("session", Urgency::BuyerReturned);
-        assert!(buyer.now_or_never().is_some());
+    async fn cancelled_and_unused_requests_leave_their_turn_to_the_next() {
+        let budget = Budget::new(Limits {
+            account: 1.0,
+            endpoint: 1.0,
+            concurrent: 1,
+        });
+        let acquire = || budget.acquire("refund", Urgency::Refund).now_or_never();
+        let first = acquire().expect("a token");
+        assert!(acquire().is_none());
+        first.return_unused();
+        assert!(acquire().is_some());
+        assert_eq!(budget.limiter.lock().in_flight, [0; 7]);
     }
 }

@@ -36,7 +36,7 @@ pub(crate) enum RequestError {
     },
     /// A retry may succeed: the service is unreachable, rejects our credentials, or sent an unexpected response.
     Retryable(String),
-    /// The service is rate limiting. This does not count as a failure.
+    /// The service is rate limiting, or the request became needless while it waited for the limit. This does not count as a failure.
     Busy,
 }
 
@@ -78,6 +78,9 @@ impl RequestError {
 /// Extracts the error message from a service's response.
 pub(crate) type ErrorExtractor = fn(&Value) -> Option<&str>;
 
+/// Whether a request's result is still needed.
+pub(crate) type IsWanted = Arc<dyn Fn() -> bool + Send + Sync>;
+
 /// One outside service. Requests go only to its own URL: redirects are not followed, and no proxy is used.
 #[derive(Clone)]
 pub(crate) struct Service {
@@ -89,6 +92,8 @@ pub(crate) struct Service {
     /// The rate limit, shared by all clones.
     budget: Option<Arc<Budget>>,
     pub(crate) urgency: Urgency,
+    /// Checked after the wait for the rate limit.
+    pub(crate) is_wanted: Option<IsWanted>,
 }
 
 /// Omits the credentials.
@@ -117,6 +122,7 @@ impl Service {
             client: BoundedClient::new(url, None, limits)?,
             budget: None,
             urgency: Urgency::Open,
+            is_wanted: None,
         })
     }
 
@@ -234,6 +240,14 @@ impl Service {
         };
         for _ in 0..TRIES_WHEN_BUSY {
             let permit = budget.acquire(endpoint, self.urgency).await;
+            if self
+                .is_wanted
+                .as_ref()
+                .is_some_and(|is_wanted| !is_wanted())
+            {
+                permit.return_unused();
+                break;
+            }
             let response = exchange(request.clone()).await?;
             drop(permit);
             if response.status() == StatusCode::SERVICE_UNAVAILABLE
@@ -289,7 +303,11 @@ mod tests {
         tokio::spawn(axum::serve(listener, Router::new().fallback(unavailable)).into_future());
         let (account, endpoint) = (100.0, 100.0);
         let service = Service::new(&url, None, |_| None).expect("a client");
-        let service = service.with_limits(Limits { account, endpoint });
+        let service = service.with_limits(Limits {
+            account,
+            endpoint,
+            concurrent: 1,
+        });
         let calling = service.call::<Value>("open", service.get("/"), String::new());
         assert!(matches!(calling.await, Err(RequestError::Retryable(_))));
         let budget = service.budget().expect("it has limits");

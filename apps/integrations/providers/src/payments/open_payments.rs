@@ -1,13 +1,15 @@
 //! Polls open payments in bulk: one page of a provider's list covers a hundred payments.
 //!
 //! Jobs that watch a payment wait here. The list is polled as long as any job waits, and less often as the payments age.
+//! Lists are sorted by creation, newest first, and in a large on-sale have hundreds of pages. One loop therefore reads the newest
+//! pages often, and another continues from there to the oldest watched payment.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use grid_core::Timestamp;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, mpsc, watch};
 
 use crate::net::service::RequestError;
 use crate::payments::providers::PaymentStatus;
@@ -21,30 +23,35 @@ const PAUSE_MS_MAX: u64 = 15_000;
 /// The pause if the provider sends webhooks. Polling then only covers lost ones.
 const PAUSE_MS_WITH_WEBHOOKS: u64 = 5_000;
 const PAUSE_MS_MAX_WITH_WEBHOOKS: u64 = 60_000;
-/// How long a returning buyer waits for the list.
-const NEXT_POLL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pages that each poll reads.
+const RECENT_PAGES_MAX: usize = 20;
+/// The further pages that are read. A payment beyond them is found by its webhook, at its buyer's return, or at its deadline.
+const OLDER_PAGES_MAX: usize = 2_000;
+/// The pause after reading those further pages.
+const OLDER_PAUSE: Duration = Duration::from_secs(10);
 
-#[derive(Clone, Copy, Debug)]
+/// One page of a provider's list of payments.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct StatusPage {
+    pub(crate) statuses: Vec<(String, PaymentStatus)>,
+    /// The cursor of the next page, if there is one.
+    pub(crate) next: Option<String>,
+}
+
+/// The earliest creation time to list, in Unix seconds, and a page's cursor.
+pub(crate) type ListPosition = (i64, Option<String>);
+
+#[derive(Debug)]
 struct OpenPayment {
     since: Timestamp,
     waiting: usize,
-    /// The status, once the payment is no longer open.
-    status: Option<PaymentStatus>,
+    status: watch::Sender<PaymentStatus>,
 }
 
-#[derive(Debug, Default)]
-struct State {
-    open: BTreeMap<String, OpenPayment>,
-    /// The number of polls that have started.
-    polls_started: u64,
-}
-
-/// The watched payments of one provider.
+/// The watched payments of one provider. The outbox's queue of watches bounds their number.
 #[derive(Debug)]
 pub(crate) struct OpenPayments {
-    state: Mutex<State>,
-    /// The number of the last finished poll.
-    polls_finished: watch::Sender<u64>,
+    open: Mutex<BTreeMap<String, OpenPayment>>,
     first_waiter: Notify,
     /// Requests a poll before the next scheduled one.
     poll_now: Notify,
@@ -56,11 +63,11 @@ struct WaiterGuard<'a>(&'a OpenPayments, &'a str);
 
 impl Drop for WaiterGuard<'_> {
     fn drop(&mut self) {
-        let mut state = self.0.state.lock();
-        if let Some(open) = state.open.get_mut(self.1) {
+        let mut all = self.0.open.lock();
+        if let Some(open) = all.get_mut(self.1) {
             open.waiting -= 1;
             if open.waiting == 0 {
-                state.open.remove(self.1);
+                all.remove(self.1);
             }
         }
     }
@@ -69,83 +76,58 @@ impl Drop for WaiterGuard<'_> {
 impl OpenPayments {
     pub(crate) fn new(has_webhooks: bool) -> Self {
         Self {
-            state: Mutex::default(),
-            polls_finished: watch::Sender::new(0),
+            open: Mutex::default(),
             first_waiter: Notify::new(),
             poll_now: Notify::new(),
             has_webhooks,
         }
     }
 
-    fn register<'a>(&'a self, reference: &'a str, since: Timestamp) -> WaiterGuard<'a> {
-        let mut state = self.state.lock();
-        if state.open.is_empty() {
-            self.first_waiter.notify_one();
-        }
-        let new = OpenPayment {
-            since,
-            waiting: 0,
-            status: None,
-        };
-        let open = state.open.entry(reference.to_owned()).or_insert(new);
-        open.waiting += 1;
-        WaiterGuard(self, reference)
-    }
-
-    fn status(&self, reference: &str) -> Option<PaymentStatus> {
-        self.state.lock().open.get(reference)?.status
-    }
-
-    /// Waits until a payment is no longer open. Returns `None` on timeout.
-    pub(crate) async fn wait(
-        &self,
-        reference: &str,
-        since: Timestamp,
-        timeout: Duration,
-    ) -> Option<PaymentStatus> {
-        let _waiting = self.register(reference, since);
-        let mut polls_finished = self.polls_finished.subscribe();
-        let waiting_for_status = async {
-            loop {
-                if let Some(status) = self.status(reference) {
-                    return Some(status);
-                }
-                polls_finished.changed().await.ok()?;
+    /// Waits until a payment is no longer open. `since` is the start of its polling.
+    pub(crate) async fn wait(&self, reference: &str, since: Timestamp) -> PaymentStatus {
+        let mut status = {
+            let mut all = self.open.lock();
+            if all.is_empty() {
+                self.first_waiter.notify_one();
             }
+            let open = all
+                .entry(reference.to_owned())
+                .or_insert_with(|| OpenPayment {
+                    since,
+                    waiting: 0,
+                    status: watch::Sender::new(PaymentStatus::Open),
+                });
+            open.waiting += 1;
+            open.status.subscribe()
         };
-        tokio::time::timeout(timeout, waiting_for_status)
-            .await
-            .ok()?
+        let _waiting = WaiterGuard(self, reference);
+        let ended = status
+            .wait_for(|status| *status != PaymentStatus::Open)
+            .await;
+        ended.map_or(PaymentStatus::Open, |status| *status)
     }
 
-    /// The status of a watched payment in the next reading of the list. Returns `None` if it is still open or unknown.
-    pub(crate) async fn next_status(&self, reference: &str) -> Option<PaymentStatus> {
-        let (open, polls_started) = {
-            let state = self.state.lock();
-            (*state.open.get(reference)?, state.polls_started)
-        };
-        if open.status.is_some() {
-            return open.status;
-        }
-        let _waiting = self.register(reference, open.since);
-        let mut polls_finished = self.polls_finished.subscribe();
+    /// Has the list read now, and waits until a payment is no longer open. Returns `None` at once if no job watches the payment.
+    pub(crate) async fn wait_urgently(&self, reference: &str) -> Option<PaymentStatus> {
+        let since = self.open.lock().get(reference)?.since;
         self.poll_now.notify_one();
-        let polling = polls_finished.wait_for(|polls_finished| *polls_finished > polls_started);
-        let _ = tokio::time::timeout(NEXT_POLL_TIMEOUT, polling).await;
-        self.status(reference)
+        Some(self.wait(reference, since).await)
+    }
+
+    /// Passes a payment's status to its waiters, which then need no request of their own.
+    pub(crate) fn report(&self, reference: &str, status: PaymentStatus) {
+        if status != PaymentStatus::Open
+            && let Some(open) = self.open.lock().get(reference)
+        {
+            open.status.send_replace(status);
+        }
     }
 
     /// The opening times of the oldest and the newest watched payment, and the number of watched payments.
     fn span(&self) -> Option<(Timestamp, Timestamp, usize)> {
-        let state = self.state.lock();
-        let open = state.open.values().filter(|open| open.status.is_none());
-        let (mut first, mut last, mut count) = (None, Timestamp::ZERO, 0);
-        for OpenPayment { since, .. } in open {
-            first = Some(first.map_or(*since, |first: Timestamp| first.min(*since)));
-            last = last.max(*since);
-            count += 1;
-        }
-        Some((first?, last, count))
+        let all = self.open.lock();
+        let times = || all.values().map(|open| open.since);
+        Some((times().min()?, times().max()?, all.len()))
     }
 
     fn pause(&self, newest: Timestamp, count: usize, now: Timestamp) -> Duration {
@@ -158,129 +140,119 @@ impl OpenPayments {
         Duration::from_millis((open_ms / 30).clamp(least, most))
     }
 
-    /// Reads the list once from `oldest` on, and notifies the waiters.
-    async fn poll_once<F>(&self, oldest: Timestamp, list: &impl Fn(i64) -> F)
+    /// Reads pages of the list, and notifies the waiters after each. Returns the next position if it stopped at `pages_max`.
+    async fn read<F>(
+        &self,
+        (since_s, mut cursor): ListPosition,
+        pages_max: usize,
+        list: &impl Fn(ListPosition) -> F,
+    ) -> Option<ListPosition>
     where
-        F: Future<Output = Result<Vec<(String, PaymentStatus)>, RequestError>>,
+        F: Future<Output = Result<StatusPage, RequestError>>,
     {
-        let polls_started = {
-            let mut state = self.state.lock();
-            state.polls_started += 1;
-            state.polls_started
-        };
-        let since_s = (oldest.as_millis() / 1_000) as i64 - OPENED_BEFORE_S;
-        let Ok(found) = list(since_s).await else {
-            return;
-        };
-        let mut state = self.state.lock();
-        for (reference, status) in found {
-            if let Some(open) = state.open.get_mut(&reference)
-                && status != PaymentStatus::Open
-            {
-                open.status = Some(status);
+        for _ in 0..pages_max {
+            if self.open.lock().is_empty() {
+                return None;
             }
+            // `list` reports its errors, and the next poll starts again.
+            let page = list((since_s, cursor)).await.ok()?;
+            for (reference, status) in page.statuses {
+                self.report(&reference, status);
+            }
+            cursor = Some(page.next?);
         }
-        drop(state);
-        self.polls_finished.send_replace(polls_started);
+        Some((since_s, cursor))
     }
 
     /// Polls the list whenever there are waiters. Never returns.
-    pub(crate) async fn poll<F>(&self, list: impl Fn(i64) -> F)
+    pub(crate) async fn poll<F>(&self, list: impl Fn(ListPosition) -> F)
     where
-        F: Future<Output = Result<Vec<(String, PaymentStatus)>, RequestError>>,
+        F: Future<Output = Result<StatusPage, RequestError>>,
     {
-        loop {
-            let first_waiter = self.first_waiter.notified();
-            let Some((oldest, newest, count)) = self.span() else {
-                // The remaining waiters may already have their result.
-                let _ = tokio::time::timeout(Duration::from_millis(PAUSE_MS), first_waiter).await;
-                continue;
-            };
-            self.poll_once(oldest, &list).await;
-            let pause = self.pause(newest, count, now());
-            let _ = tokio::time::timeout(pause, self.poll_now.notified()).await;
+        let (older_from, mut requested) = mpsc::channel(1);
+        let recent = async {
+            loop {
+                let Some((oldest, newest, count)) = self.span() else {
+                    self.first_waiter.notified().await;
+                    continue;
+                };
+                let since_s = (oldest.as_millis() / 1_000) as i64 - OPENED_BEFORE_S;
+                if let Some(rest) = self.read((since_s, None), RECENT_PAGES_MAX, &list).await {
+                    // It is full while the older pages are being read, and a later poll requests them again.
+                    let _ = older_from.try_send(rest);
+                }
+                let pause = self.pause(newest, count, now());
+                let _ = tokio::time::timeout(pause, self.poll_now.notified()).await;
+            }
+        };
+        let older = async {
+            while let Some(position) = requested.recv().await {
+                self.read(position, OLDER_PAGES_MAX, &list).await;
+                tokio::time::sleep(OLDER_PAUSE).await;
+                // Newer payments have moved the end of the recent pages since that request.
+                let _ = requested.try_recv();
+            }
+        };
+        tokio::select! {
+            () = recent => {}
+            () = older => {}
         }
     }
 }
 
-fn now() -> Timestamp {
+pub(crate) fn now() -> Timestamp {
     let now_ms = jiff::Timestamp::now().as_millisecond();
     Timestamp::from_millis(u64::try_from(now_ms).unwrap_or_default())
 }
 
 #[cfg(test)]
 mod tests {
-    use std::cell::Cell;
+    use futures_util::FutureExt as _;
 
     use super::*;
 
-    const LONG: Duration = Duration::from_secs(60);
-
     #[tokio::test]
-    async fn one_poll_of_the_list_notifies_all_waiters() {
+    async fn polling_finds_a_payment_behind_thousands_of_newer_ones() {
         let open_payments = OpenPayments::new(false);
         let since = Timestamp::from_millis(600_000);
-        let [first, second, third] =
-            ["cs_1", "cs_2", "cs_3"].map(|one| open_payments.wait(one, since, LONG));
-        tokio::pin!(third);
-        let list = |since_s| async move {
+        let list = |(since_s, cursor): ListPosition| async move {
             assert_eq!(since_s, 600 - OPENED_BEFORE_S);
-            let paid = |reference: &str| (reference.to_owned(), PaymentStatus::Paid);
-            let open = ("cs_3".to_owned(), PaymentStatus::Open);
-            Ok(vec![
-                paid("cs_1"),
-                paid("another grid's"),
-                paid("cs_2"),
-                open,
-            ])
+            let page: usize = cursor.map_or(0, |cursor| cursor.parse().expect("a number"));
+            Ok(StatusPage {
+                statuses: vec![
+                    (format!("cs_{page}"), PaymentStatus::Paid),
+                    ("unpaid".to_owned(), PaymentStatus::Open),
+                ],
+                next: (page < 70).then(|| (page + 1).to_string()),
+            })
         };
-        let polling = async {
-            tokio::task::yield_now().await;
-            assert_eq!(open_payments.span(), Some((since, since, 3)));
-            open_payments.poll_once(since, &list).await;
-        };
-        let notified = async { tokio::join!(first, second, polling) };
+        let [new, old, unpaid] =
+            ["cs_0", "cs_70", "unpaid"].map(|one| open_payments.wait(one, since));
         tokio::select! {
             biased;
-            _ = &mut third => panic!("the third payment is still open"),
-            (first, second, ()) = notified => {
-                assert_eq!((first, second), (Some(PaymentStatus::Paid), Some(PaymentStatus::Paid)));
+            _ = unpaid => panic!("the payment is still open"),
+            found = async { tokio::join!(new, old) } => {
+                assert_eq!(found, (PaymentStatus::Paid, PaymentStatus::Paid));
             }
+            () = open_payments.poll(list) => panic!("polling never ends"),
         }
-        assert_eq!(
-            open_payments.span(),
-            Some((since, since, 1)),
-            "the others have gone"
-        );
+        assert_eq!(open_payments.span(), None);
     }
 
     #[tokio::test]
-    async fn a_returning_buyer_triggers_a_poll() {
+    async fn a_returning_buyer_triggers_a_poll_and_shares_the_status_with_the_watch() {
         let open_payments = OpenPayments::new(true);
+        assert_eq!(open_payments.wait_urgently("cs_1").await, None);
+        let mut watch = Box::pin(open_payments.wait("cs_1", now()));
+        let mut buyer = Box::pin(open_payments.wait_urgently("cs_1"));
+        assert_eq!(watch.as_mut().now_or_never(), None);
+        assert_eq!(buyer.as_mut().now_or_never(), None);
+        assert!(open_payments.poll_now.notified().now_or_never().is_some());
+        open_payments.report("cs_1", PaymentStatus::Paid);
         assert_eq!(
-            open_payments.next_status("cs_1").await,
-            None,
-            "the payment has no waiter"
+            (watch.await, buyer.await),
+            (PaymentStatus::Paid, Some(PaymentStatus::Paid))
         );
-        let has_paid = Cell::new(false);
-        let list = |_| {
-            let status = match has_paid.get() {
-                true => PaymentStatus::Paid,
-                false => PaymentStatus::Open,
-            };
-            async move { Ok(vec![("cs_1".to_owned(), status)]) }
-        };
-        let _watched = open_payments.register("cs_1", now());
-        let mut polls_finished = open_payments.polls_finished.subscribe();
-        let returning_buyer = async {
-            polls_finished.changed().await.expect("read once");
-            has_paid.set(true);
-            open_payments.next_status("cs_1").await
-        };
-        tokio::select! {
-            () = open_payments.poll(list) => {}
-            status = returning_buyer => assert_eq!(status, Some(PaymentStatus::Paid)),
-        }
     }
 
     #[test]

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::net::budget::Limits;
+use crate::net::budget::{Limits, PAGE_ENDPOINT};
 use crate::net::service::{RequestError, Service};
 use crate::payments::providers::{
     CheckoutPage, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner, PaymentStatus,
@@ -127,10 +127,11 @@ impl From<State> for RefundStatus {
     }
 }
 
-/// The request rates, per second. The provider responds with an error if they are too high.
+/// The default limits. The provider responds with an error if they are too high.
 const LIMITS: Limits = Limits {
     account: 4_000.0,
     endpoint: 2_000.0,
+    concurrent: 128,
 };
 
 /// The client of a provider that implements the plain protocol.
@@ -182,7 +183,10 @@ impl Plain {
             ..Self::payment_request(new_payment.ids, new_payment.money, new_payment.what)
         };
         let request = self.service.post("/payments");
-        let response: PaymentResponse = self.service.call_json("open", request, &body).await?;
+        let response: PaymentResponse = self
+            .service
+            .call_json(PAGE_ENDPOINT, request, &body)
+            .await?;
         // The user may have paid since an earlier attempt, so the status is fetched next.
         Ok(CheckoutPage {
             reference: response.reference,

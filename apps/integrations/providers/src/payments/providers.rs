@@ -9,14 +9,16 @@ use app_rules::payments::payment::{Item, ProviderRefundState, TaskResult};
 use app_rules::{Currency, Money};
 use grid_config::PaymentSettings;
 use grid_core::Timestamp;
+use outbox::QueueSpec;
 use outbox::outages::{MonitoredService, Outages, RequestOutcome};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
 use crate::net::budget::{Budget, Urgency};
-use crate::net::service::{RESPONSE_TIMEOUT, RequestError};
-use crate::payments::open_payments::OpenPayments;
+use crate::net::service::{IsWanted, RESPONSE_TIMEOUT, RequestError};
+use crate::payments::limits::{LimitSettings, PageFailures, PollSchedule};
+use crate::payments::open_payments::{OpenPayments, StatusPage};
 use crate::payments::plain::Plain;
 use crate::payments::provider_webhooks::LookupCache;
 use crate::payments::stripe::{Stripe, amounts};
@@ -101,7 +103,7 @@ pub(crate) struct NewPayment<'a> {
     pub(crate) may_take_days: bool,
     /// Whether to only authorise the amount, if cards are accepted.
     pub(crate) is_hold: bool,
-    /// The buyer's email address, if a receipt is sent to it.
+    /// The buyer's email address, if the provider uses it.
     pub(crate) address: Option<&'a str>,
     /// The page to which the provider redirects the user afterwards.
     pub(crate) return_url: &'a str,
@@ -192,7 +194,7 @@ impl Provider {
         provider
     }
 
-    fn budget(&self) -> Option<&Budget> {
+    pub(crate) fn budget(&self) -> Option<&Budget> {
         dispatch!(self, api => api.service.budget())
     }
 
@@ -217,6 +219,8 @@ pub(crate) struct ConfiguredProvider {
     pub(crate) open_payments: Option<Arc<OpenPayments>>,
     pub(crate) outages: Arc<Outages>,
     pub(crate) lookups: Arc<LookupCache>,
+    pub(crate) page_failures: Arc<PageFailures>,
+    pub(crate) polls: Arc<PollSchedule>,
 }
 
 impl ConfiguredProvider {
@@ -228,12 +232,24 @@ impl ConfiguredProvider {
             open_payments: None,
             outages: Arc::default(),
             lookups: Arc::default(),
+            page_failures: Arc::default(),
+            polls: Arc::default(),
         }
     }
 
     fn with_polling(mut self, has_webhooks: bool) -> Self {
         self.open_payments = Some(Arc::new(OpenPayments::new(has_webhooks)));
         self
+    }
+
+    /// Each provider has its own queue for payment pages, so that its limit or outage delays no other.
+    pub(crate) fn page_queue(&self) -> Option<QueueSpec> {
+        let name = match self.provider {
+            Provider::Plain(_) => "provider_pages",
+            Provider::Stripe(_) => "stripe_pages",
+            Provider::YooKassa(_) => "yookassa_pages",
+        };
+        Some(self.provider.budget()?.limits().page_queue(name))
     }
 
     /// The name that operators see.
@@ -351,6 +367,31 @@ impl Providers {
         })
     }
 
+    /// Replaces the providers' default limits with those that are set.
+    #[must_use]
+    pub fn with_limits(mut self, settings: &LimitSettings) -> Self {
+        for entry in &mut self.all {
+            let (set, service) = match &mut entry.provider {
+                Provider::Plain(api) => (settings.provider, &mut api.service),
+                Provider::Stripe(api) => (settings.stripe, &mut api.service),
+                Provider::YooKassa(api) => (settings.yookassa, &mut api.service),
+            };
+            if let Some(default) = service.budget().map(Budget::limits) {
+                *service = service.clone().with_limits(set.or(default));
+            }
+        }
+        self
+    }
+
+    /// A handle to the same providers that sends a request only if it is still wanted when its turn comes.
+    pub(crate) fn only_while(&self, is_wanted: &IsWanted) -> Self {
+        let mut providers = self.clone();
+        for entry in &mut providers.all {
+            dispatch!(&mut entry.provider, api => api.service.is_wanted = Some(Arc::clone(is_wanted)));
+        }
+        providers
+    }
+
     pub(crate) fn for_currency(&self, currency: Currency) -> Option<&ConfiguredProvider> {
         self.all
             .iter()
@@ -375,13 +416,6 @@ impl Providers {
         match self.for_currency(money.currency).map(|one| &one.provider) {
             Some(Provider::Stripe(_)) if money.minor > 0 => amounts::check_price(money),
             _ => Ok(()),
-        }
-    }
-
-    /// Divides the providers' rate limits among this many nodes and gateways, including this one.
-    pub(crate) fn share_among(&self, nodes: usize) {
-        for budget in self.all.iter().filter_map(|entry| entry.provider.budget()) {
-            budget.share_among(nodes);
         }
     }
 
@@ -410,12 +444,12 @@ impl Providers {
                 return;
             };
             let provider = &entry.provider.with_urgency(Urgency::BulkPoll);
-            let list = |since_s| async move {
+            let list = |position| async move {
                 let began = Instant::now();
                 let list = match provider {
-                    Provider::Plain(_) => Ok(Vec::new()),
-                    Provider::Stripe(provider) => provider.list_statuses(since_s).await,
-                    Provider::YooKassa(provider) => provider.list_statuses(since_s).await,
+                    Provider::Plain(_) => Ok(StatusPage::default()),
+                    Provider::Stripe(provider) => provider.list_statuses(position).await,
+                    Provider::YooKassa(provider) => provider.list_statuses(position).await,
                 };
                 entry.record("list", began, &list);
                 list

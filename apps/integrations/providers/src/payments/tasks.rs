@@ -33,6 +33,15 @@ pub(crate) enum WaitOutcome {
     PollSingly,
 }
 
+/// Why a provider gets the payer's email address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AddressUse {
+    /// The request fails without it.
+    Receipt,
+    /// The payment page would otherwise ask for it.
+    Prefill,
+}
+
 impl PaymentStatus {
     /// The payment's final result, if it has one.
     fn result(self) -> Option<TaskResult> {
@@ -81,17 +90,33 @@ fn latest_attempts(tries: Vec<ProviderRefund>) -> Vec<ProviderRefund> {
 
 impl ConfiguredProvider {
     /// Closes a payment page if possible, and returns the payment's status.
-    async fn end(&self, reference: &str) -> Result<TaskResult, RequestError> {
-        let provider = &self.provider.with_urgency(Urgency::End);
-        match provider {
-            Provider::Plain(provider) => provider.close(reference).await?,
+    async fn close(&self, reference: &str) -> Result<PaymentStatus, RequestError> {
+        let status = match &self.provider.with_urgency(Urgency::End) {
+            Provider::Plain(provider) => {
+                provider.close(reference).await?;
+                // The user may have paid at that moment.
+                provider.status(reference).await?
+            }
             Provider::Stripe(provider) => provider.close(reference).await?,
             // YooKassa cannot cancel a pending payment, which expires by itself.
-            Provider::YooKassa(_) => {}
-        }
-        // The user may have paid at that moment.
-        let status = dispatch!(provider, api => api.status(reference).await)?;
+            Provider::YooKassa(provider) => provider.status(reference).await?,
+        };
+        self.end_watch(reference, status);
+        Ok(status)
+    }
+
+    async fn end(&self, reference: &str) -> Result<TaskResult, RequestError> {
+        let status = self.close(reference).await?;
         Ok(status.result().unwrap_or(TaskResult::Left))
+    }
+
+    /// Passes a final status to the job that watches the payment.
+    fn end_watch(&self, reference: &str, status: PaymentStatus) {
+        if let Some(open_payments) = &self.open_payments
+            && status.result().is_some()
+        {
+            open_payments.report(reference, status);
+        }
     }
 
     /// Captures or releases a card hold. A provider rejects the request if that was done before or the hold has lapsed, so the payment's
@@ -125,7 +150,14 @@ impl ConfiguredProvider {
             true => Urgency::End,
             false => Urgency::Watch,
         });
-        match dispatch!(provider, api => api.status(reference).await)? {
+        // An overdue page is rarely paid, and Stripe's response to closing it has the status.
+        let closes_first = is_expired && !is_promised && matches!(provider, Provider::Stripe(_));
+        let status = match closes_first {
+            true => self.close(reference).await?,
+            false => dispatch!(provider, api => api.status(reference).await)?,
+        };
+        match status {
+            PaymentStatus::Open if closes_first => Ok(Some(TaskResult::Left)),
             PaymentStatus::Open if is_expired => self.end(reference).await.map(Some),
             PaymentStatus::Promised if !is_promised => Ok(Some(TaskResult::Promised)),
             // The deadline has passed, but a pending bank payment cannot be cancelled.
@@ -136,18 +168,21 @@ impl ConfiguredProvider {
 
     async fn check_on_return(&self, reference: &str) -> Result<Option<TaskResult>, RequestError> {
         let provider = &self.provider.with_urgency(Urgency::BuyerReturned);
-        // When many buyers return at once, one list serves them all.
-        let listed = match &self.open_payments {
-            Some(open_payments) if !provider.has_rate_budget() => {
-                open_payments.next_status(reference).await
-            }
-            _ => None,
+        // When many buyers return at once, one list may serve them all before their own requests have a turn.
+        let list = self
+            .open_payments
+            .as_ref()
+            .filter(|_| !provider.has_rate_budget());
+        let listed = async {
+            let status = list?.wait_urgently(reference).await;
+            status.filter(|status| status.result().is_some())
         };
-        let listed = listed.and_then(PaymentStatus::result);
-        if listed.is_some() {
-            return Ok(listed);
-        }
-        let status = dispatch!(provider, api => api.status(reference).await)?;
+        let queried = async { dispatch!(provider, api => api.status(reference).await) };
+        let status = tokio::select! {
+            Some(status) = listed => status,
+            status = Box::pin(queried) => status?,
+        };
+        self.end_watch(reference, status);
         Ok(Some(status.result().unwrap_or(TaskResult::NotYet)))
     }
 
@@ -348,18 +383,34 @@ impl Providers {
         })
     }
 
-    /// The user whose email address a task needs for a receipt. `owner` is the wallet's owner, for a task of a wallet.
-    pub(crate) fn addressee(&self, task: &Task, owner: Option<UserId>) -> Option<UserId> {
+    /// The user whose email address a task passes to its provider. `owner` is the wallet's owner, for a task of a wallet.
+    pub(crate) fn addressee(
+        &self,
+        task: &Task,
+        owner: Option<UserId>,
+    ) -> Option<(UserId, AddressUse)> {
         let (entry, _) = self.provider_of(task).ok()?;
-        let Provider::YooKassa(provider) = &entry.provider else {
-            return None;
+        let address_use = match (&entry.provider, task) {
+            (Provider::YooKassa(provider), _) if provider.issues_receipts() => AddressUse::Receipt,
+            (Provider::Stripe(_), Task::Open { .. }) => AddressUse::Prefill,
+            _ => return None,
         };
         let buyer = match task {
             Task::Open { buyer, .. } | Task::Refund { buyer, .. } => buyer.or(owner),
             Task::Receipt { buyer, .. } => Some(*buyer),
             _ => None,
         };
-        buyer.filter(|_| provider.issues_receipts())
+        Some((buyer?, address_use))
+    }
+
+    /// Books the next poll of a single payment, and returns its least delay.
+    pub(crate) fn book_poll(&self, task: &Task) -> Option<Duration> {
+        let (entry, _) = self.provider_of(task).ok()?;
+        Some(
+            entry
+                .polls
+                .book(entry.provider.budget()?.limits(), Instant::now()),
+        )
     }
 
     /// The URL to return to after paying. For a sale, it is the sale's page on the host of `payments.return_url`.
@@ -387,7 +438,7 @@ impl Providers {
             .await
     }
 
-    /// Attempts a task once. `address` is the buyer's email address, for receipts.
+    /// Attempts a task once. `address` is the buyer's email address.
     pub(crate) async fn attempt_for(
         &self,
         job: JobAttempt,
@@ -410,6 +461,10 @@ impl Providers {
         let began = Instant::now();
         let done = entry.run_task((task, reference), (ids, job.now), to).await;
         entry.record(request_kind(task), began, &done);
+        if matches!(task, Task::Open { .. }) && done != Err(RequestError::Busy) {
+            let has_failed = matches!(done, Err(RequestError::Retryable(_)));
+            entry.page_failures.record(has_failed, Instant::now());
+        }
         match done {
             Ok(Some(result)) => Attempt::Done(result),
             Ok(None) => Attempt::NotYet,
@@ -462,10 +517,8 @@ impl Providers {
         if now.millis_since(since) > BULK_POLL_MS {
             return WaitOutcome::PollSingly;
         }
-        match open_payments
-            .wait(reference, since, left.min(WAIT_MAX))
-            .await
-        {
+        let ended = open_payments.wait(reference, since);
+        match tokio::time::timeout(left.min(WAIT_MAX), ended).await.ok() {
             None | Some(PaymentStatus::Open) => WaitOutcome::Open,
             Some(PaymentStatus::Promised) => WaitOutcome::PollSingly,
             Some(status) => status.result().map_or(WaitOutcome::Open, WaitOutcome::Done),

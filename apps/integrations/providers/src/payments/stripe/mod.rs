@@ -18,8 +18,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::Limits;
+use crate::net::budget::{Limits, PAGE_ENDPOINT};
 use crate::net::service::{RequestError, Service, unknown_status};
+use crate::payments::open_payments::{ListPosition, StatusPage};
 use crate::payments::providers::{
     CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, PaymentIds, PaymentStatus,
 };
@@ -31,10 +32,11 @@ const VERSION: &str = "2025-09-30.clover";
 const SESSION_MS_MORE: u64 = 31 * 60_000;
 /// Just below Stripe's maximum of a day, which is also its default.
 const SESSION_MS_MAX: u64 = 23 * 3_600_000;
-/// The rate limits of live accounts (<https://docs.stripe.com/rate-limits>).
+/// The default limits of live accounts (<https://docs.stripe.com/rate-limits>).
 const LIMITS: Limits = Limits {
     account: 100.0,
     endpoint: 25.0,
+    concurrent: 64,
 };
 /// The rate limits of test accounts.
 const TEST_LIMITS: Limits = Limits {
@@ -43,8 +45,6 @@ const TEST_LIMITS: Limits = Limits {
 };
 /// The maximum number of pages read from one list. A page has 100 objects, newest first.
 const PAGES_MAX: usize = 100;
-/// The same limit for the list of open payments, which is polled repeatedly.
-const POLLED_PAGES_MAX: usize = 20;
 /// The payment method that supports holds; most others do not.
 const CARD: &str = "card";
 
@@ -161,22 +161,28 @@ impl Stripe {
         }
     }
 
-    /// Reads up to `pages_max` pages of a list, newest first.
-    async fn list<T: DeserializeOwned>(
+    async fn list_page<T: DeserializeOwned>(
         &self,
         endpoint: &'static str,
         (path, filter): (&str, &str),
-        pages_max: usize,
+        after: Option<&str>,
+    ) -> Result<List<T>, RequestError> {
+        let after = after.map(|id| format!("&starting_after={id}"));
+        let page = format!("{path}?limit=100&{filter}{}", after.unwrap_or_default());
+        self.get(endpoint, &page).await
+    }
+
+    /// Reads up to [`PAGES_MAX`] pages of a list, newest first.
+    async fn list<T: DeserializeOwned>(
+        &self,
+        endpoint: &'static str,
+        list: (&str, &str),
         id: fn(&T) -> &str,
     ) -> Result<Vec<T>, RequestError> {
         let mut all: Vec<T> = Vec::new();
-        for _ in 0..pages_max {
-            let after = all
-                .last()
-                .map(|last| format!("&starting_after={}", id(last)));
-            let after = after.unwrap_or_default();
-            let page = format!("{path}?limit=100&{filter}{after}");
-            let List { data, has_more } = self.get(endpoint, &page).await?;
+        for _ in 0..PAGES_MAX {
+            let after = all.last().map(id);
+            let List::<T> { data, has_more } = self.list_page(endpoint, list, after).await?;
             let is_end = data.is_empty() || !has_more;
             all.extend(data);
             if is_end {
@@ -235,9 +241,7 @@ impl Stripe {
             fields.extend(payment_methods.map(|method| ("payment_method_types[]", method.clone())));
         }
         fields.extend(until_ms.map(|until_ms| ("expires_at", (until_ms / 1_000).to_string())));
-        let session: Session = self
-            .post("open", "checkout/sessions", new_payment.ids.key, &fields)
-            .await?;
+        let session = self.create_session(new_payment, fields).await?;
         let url = session
             .url
             .ok_or_else(|| RequestError::Retryable("a session without a page".to_owned()))?;
@@ -245,6 +249,31 @@ impl Stripe {
             reference: session.id,
             url,
         })
+    }
+
+    /// Passes the buyer's email address, so that they need not type it again. An address that Stripe rejects must not prevent the
+    /// purchase: the page then asks for one.
+    async fn create_session(
+        &self,
+        new_payment: &NewPayment<'_>,
+        mut fields: Vec<(&str, String)>,
+    ) -> Result<Session, RequestError> {
+        let (path, key) = ("checkout/sessions", new_payment.ids.key);
+        if let Some(address) = new_payment.address {
+            fields.push(("customer_email", address.to_owned()));
+            // Other parameters need another key.
+            match self
+                .post(PAGE_ENDPOINT, path, &format!("{key}-email"), &fields)
+                .await
+            {
+                Err(RequestError::Rejected { answer, .. })
+                    if answer["error"]["param"] == "customer_email"
+                        || answer["error"]["code"] == "email_invalid" => {}
+                created => return created,
+            }
+            fields.pop();
+        }
+        self.post(PAGE_ENDPOINT, path, key, &fields).await
     }
 
     async fn session(&self, reference: &str) -> Result<Session, RequestError> {
@@ -273,23 +302,25 @@ impl Stripe {
         })
     }
 
-    /// The status of each completed session that was created since a Unix time in seconds.
+    /// A page of the statuses of completed sessions.
     pub(crate) async fn list_statuses(
         &self,
-        since_s: i64,
-    ) -> Result<Vec<(String, PaymentStatus)>, RequestError> {
+        (since_s, cursor): ListPosition,
+    ) -> Result<StatusPage, RequestError> {
         let filter = format!("status=complete&created%5Bgte%5D={since_s}");
         let list = ("checkout/sessions", filter.as_str());
-        let sessions = self.list("sessions", list, POLLED_PAGES_MAX, |session: &Session| {
-            &session.id
-        });
-        let sessions = sessions.await?.into_iter();
+        let page: List<Session> = self.list_page("sessions", list, cursor.as_deref()).await?;
+        let last = page.data.last().filter(|_| page.has_more);
+        let next = last.map(|session| session.id.clone());
         // A session with an unexpected status is skipped here, and queried individually.
-        let sessions = sessions.filter_map(|session| {
+        let sessions = page.data.into_iter().filter_map(|session| {
             let status = session.status().ok()?;
             Some((session.id, status))
         });
-        Ok(sessions.collect())
+        Ok(StatusPage {
+            statuses: sessions.collect(),
+            next,
+        })
     }
 
     pub(crate) async fn end_hold(
@@ -308,13 +339,17 @@ impl Stripe {
         Ok(())
     }
 
-    pub(crate) async fn close(&self, reference: &str) -> Result<(), RequestError> {
+    /// Expires a session if it is open, and returns its status.
+    pub(crate) async fn close(&self, reference: &str) -> Result<PaymentStatus, RequestError> {
         let path = format!("checkout/sessions/{reference}/expire");
         // Expiring twice is harmless, and reusing a key would replay an error for a day.
         let key = Uuid::new_v4().to_string();
         match self.post::<Session>("expire", &path, &key, &[]).await {
-            // The session is no longer open. Its status is queried next.
-            Ok(_) | Err(RequestError::Rejected { .. }) => Ok(()),
+            Ok(session) if session.status() == Ok(PaymentStatus::Lapsed) => {
+                Ok(PaymentStatus::Lapsed)
+            }
+            // The session was no longer open: the user may have paid.
+            Ok(_) | Err(RequestError::Rejected { .. }) => self.status(reference).await,
             Err(error) => Err(error),
         }
     }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{List, PAGES_MAX, Session, Stripe, amounts, unknown_status};
+use super::{List, Session, Stripe, amounts, unknown_status};
 use crate::net::service::RequestError;
 use crate::payments::providers::{Change, NewRefund, PaymentOwner, RefundStatus};
 
@@ -83,7 +83,7 @@ impl Stripe {
     async fn refunds_of(&self, intent: &str) -> Result<Vec<Refund>, RequestError> {
         let filter = format!("payment_intent={intent}");
         let list = ("refunds", filter.as_str());
-        self.list("refunds", list, PAGES_MAX, |refund: &Refund| &refund.id)
+        self.list("refunds", list, |refund: &Refund| &refund.id)
             .await
     }
 
@@ -193,7 +193,7 @@ impl Stripe {
 
     async fn disputes(&self, filter: &str) -> Result<Vec<Dispute>, RequestError> {
         let list = ("disputes", filter);
-        self.list("disputes", list, PAGES_MAX, |dispute: &Dispute| &dispute.id)
+        self.list("disputes", list, |dispute: &Dispute| &dispute.id)
             .await
     }
 
@@ -201,7 +201,7 @@ impl Stripe {
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<Change>, RequestError> {
         let filter = format!("created%5Bgte%5D={since_s}");
         let list = ("refunds", filter.as_str());
-        let refunds = self.list("refunds", list, PAGES_MAX, |refund: &Refund| &refund.id);
+        let refunds = self.list("refunds", list, |refund: &Refund| &refund.id);
         let refunds = refunds.await?.into_iter().filter(Refund::is_update);
         let refunds = refunds.map(|refund| (refund.id, refund.status, refund.payment_intent));
         let disputes = self.disputes(&filter).await?.into_iter();

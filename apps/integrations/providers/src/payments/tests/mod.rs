@@ -23,7 +23,9 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::net::service::IsWanted;
 use crate::payments::providers::{Attempt, PaymentDomain, PaymentOwner, Providers};
+use crate::payments::tasks::AddressUse;
 
 /// A request to the mock. `line` is its method and URI.
 #[derive(Clone, Debug)]
@@ -306,4 +308,32 @@ async fn a_payment_of_a_removed_provider_is_left_to_an_operator() {
     let (attempt, requests) = fixture.attempt(&look("another:1"), &[]).await;
     assert!(matches!(attempt, Attempt::Rejected(_)), "{attempt:?}");
     assert!(requests.is_empty());
+}
+
+#[tokio::test]
+async fn a_request_that_is_no_longer_wanted_is_not_sent() {
+    let mut fixture = Fixture::new().await;
+    let is_wanted: IsWanted = Arc::new(|| false);
+    fixture.providers = fixture.providers.only_while(&is_wanted);
+    let (attempt, requests) = fixture.attempt(&open("EUR"), &[]).await;
+    assert_eq!((attempt, requests.len()), (Attempt::Busy, 0));
+}
+
+#[tokio::test]
+async fn pages_have_a_queue_per_provider_and_an_outage_slows_only_that_queue() {
+    use outbox::JobRunner as _;
+
+    let fixture = Fixture::new().await;
+    let runner = crate::AppJobRunner {
+        providers: fixture.providers.clone(),
+        ..Default::default()
+    };
+    for _ in 0..3 {
+        fixture.attempt(&open("EUR"), &[(500, json!({}))]).await;
+    }
+    let down = [open("EUR"), open("RUB"), look("stripe:cs_1")].map(|task| {
+        let body = processing_unit::jobs::encode_body(&app_rules::domains::Task::Order(task));
+        runner.is_down(runner.queue_of(&body).0)
+    });
+    assert_eq!(down, [true, false, false]);
 }

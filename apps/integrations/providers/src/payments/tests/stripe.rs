@@ -143,19 +143,17 @@ async fn each_status_of_a_stripe_session_is_mapped() {
         400,
         stripe_error("invalid_request_error", "resource_missing"),
     );
-    let responses = [
-        session("open", "unpaid"),
-        not_open.clone(),
-        session("complete", "paid"),
-    ];
+    let responses = [not_open, session("complete", "paid")];
     let (attempt, requests) = fixture.attempt(&watch(REFERENCE, 500), &responses).await;
     assert_eq!(attempt, done(TaskResult::Paid));
     assert_eq!(
-        requests[1].line,
+        requests[0].line,
         "POST /v1/checkout/sessions/cs_test_a1/expire"
     );
 
-    let responses = [session("expired", "unpaid"), session("expired", "unpaid")];
+    let responses = [session("expired", "unpaid")];
+    let (attempt, _) = fixture.attempt(&watch(REFERENCE, 500), &responses).await;
+    assert_eq!(attempt, done(TaskResult::Lapsed), "one request is enough");
     let (attempt, first) = fixture.attempt(&close(REFERENCE), &responses).await;
     assert_eq!(attempt, done(TaskResult::Lapsed));
     let (_, again) = fixture
@@ -184,11 +182,6 @@ async fn a_delayed_bank_payment_is_reported_once() {
             "processing",
             done(TaskResult::Promised),
         ),
-        (
-            watch(REFERENCE, 500),
-            "processing",
-            done(TaskResult::Promised),
-        ),
         (promised(9_000), "processing", Attempt::NotYet),
         (promised(500), "processing", done(TaskResult::Left)),
         (
@@ -205,6 +198,9 @@ async fn a_delayed_bank_payment_is_reported_once() {
         assert_eq!(attempt, expected, "{task:?} {status}");
         assert_eq!(requests[1].line, "GET /v1/payment_intents/pi_1");
     }
+    let responses = [(400, json!({})), complete, intent("processing")];
+    let (overdue, _) = fixture.attempt(&watch(REFERENCE, 500), &responses).await;
+    assert_eq!(overdue, done(TaskResult::Promised));
 }
 
 #[tokio::test]
@@ -454,14 +450,38 @@ async fn lists_are_read_page_by_page() {
         session("complete", "odd").1
     ]));
     let (statuses, requests) = fixture
-        .exchange(&[sessions], stripe.list_statuses(77))
+        .exchange(&[sessions], stripe.list_statuses((77, None)))
         .await;
     assert_eq!(
-        statuses,
+        statuses.map(|page| page.statuses),
         Ok(vec![("cs_test_a1".to_owned(), PaymentStatus::Paid)])
     );
     assert_eq!(
         lines(&requests),
         ["GET /v1/checkout/sessions?limit=100&status=complete&created%5Bgte%5D=77"]
     );
+}
+
+#[tokio::test]
+async fn stripe_gets_the_buyers_address_unless_it_rejects_it() {
+    let fixture = Fixture::new().await;
+    let (task, buyer) = (open("EUR"), app_rules::UserId(Uuid::nil()));
+    assert_eq!(
+        fixture.providers.addressee(&task, Some(buyer)),
+        Some((buyer, AddressUse::Prefill))
+    );
+    let call = fixture.providers.attempt_for(
+        job_attempt(2),
+        (PaymentDomain::Order, &task),
+        Some("ann@example.com"),
+    );
+    let invalid = stripe_error("invalid_request_error", "email_invalid");
+    let responses = [(400, invalid), session("open", "unpaid")];
+    let (attempt, requests) = fixture.exchange(&responses, call).await;
+    assert!(matches!(attempt, Attempt::Done(TaskResult::Opened { .. })));
+    assert_eq!(
+        requests[0].body,
+        format!("{}&customer_email=ann%40example.com", requests[1].body)
+    );
+    assert_ne!(requests[0].key, requests[1].key);
 }

@@ -200,7 +200,10 @@ async fn receipts_have_the_buyers_address_and_add_up() {
         *buyer = Some(buyer_id);
         items.clone_from(&seats);
     }
-    assert_eq!(fixture.providers.addressee(&task, None), Some(buyer_id));
+    assert_eq!(
+        fixture.providers.addressee(&task, None),
+        Some((buyer_id, AddressUse::Receipt))
+    );
     let (attempt, _) = fixture.attempt(&task, &[]).await;
     assert_eq!(attempt, done(TaskResult::Declined), "without an address");
 

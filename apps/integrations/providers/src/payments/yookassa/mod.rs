@@ -22,23 +22,23 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::net::budget::Limits;
+use crate::net::budget::{Limits, PAGE_ENDPOINT};
 use crate::net::service::{RequestError, Service, unknown_status};
+use crate::payments::open_payments::{ListPosition, StatusPage};
 use crate::payments::providers::{
     Change, CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner,
     PaymentStatus, RefundStatus,
 };
 
 const DESCRIPTION_CHARS_MAX: usize = 128;
-/// The request rates, per second. YooKassa documents no limit, and responds with an error if they are too high.
+/// The default limits. YooKassa documents no limit, and responds with an error if they are too high.
 const LIMITS: Limits = Limits {
     account: 50.0,
     endpoint: 25.0,
+    concurrent: 64,
 };
 /// The most pages that are read of a list. A page has 100 items, newest first.
 const PAGES_MAX: usize = 100;
-/// The same limit for the list of open payments, which is polled repeatedly.
-const POLLED_PAGES_MAX: usize = 20;
 /// The only payment method whose holds last long enough.
 const CARD: &str = "bank_card";
 
@@ -223,23 +223,34 @@ impl YooKassa {
         self.service.call_json(endpoint, request, body).await
     }
 
-    /// Reads a list, newest first, up to a number of pages.
+    async fn list_page<T: DeserializeOwned>(
+        &self,
+        endpoint: &'static str,
+        filter: &str,
+        cursor: Option<&str>,
+    ) -> Result<List<T>, RequestError> {
+        let mut path = format!("{endpoint}?{filter}&limit=100");
+        if let Some(cursor) = cursor {
+            path.push_str("&cursor=");
+            path.extend(form_urlencoded::byte_serialize(cursor.as_bytes()));
+        }
+        self.get(endpoint, &path).await
+    }
+
+    /// Reads up to [`PAGES_MAX`] pages of a list, newest first.
     async fn list<T: DeserializeOwned>(
         &self,
         endpoint: &'static str,
         filter: &str,
-        pages_max: usize,
     ) -> Result<Vec<T>, RequestError> {
-        let (mut all, mut cursor) = (Vec::new(), String::new());
-        for _ in 0..pages_max {
-            let page = format!("{endpoint}?{filter}&limit=100{cursor}");
-            let List { items, next_cursor } = self.get(endpoint, &page).await?;
-            all.extend(items);
-            let Some(next) = next_cursor else {
+        let (mut all, mut cursor) = (Vec::new(), None::<String>);
+        for _ in 0..PAGES_MAX {
+            let page: List<T> = self.list_page(endpoint, filter, cursor.as_deref()).await?;
+            all.extend(page.items);
+            cursor = page.next_cursor;
+            if cursor.is_none() {
                 break;
-            };
-            let next: String = form_urlencoded::byte_serialize(next.as_bytes()).collect();
-            cursor = format!("&cursor={next}");
+            }
         }
         Ok(all)
     }
@@ -273,7 +284,7 @@ impl YooKassa {
             let address = new_payment.address.ok_or_else(without_address)?;
             body["receipt"] = receipts::receipt(settings, address, purchase);
         }
-        let payment: Payment = self.post("open", "payments", ids.key, &body).await?;
+        let payment: Payment = self.post(PAGE_ENDPOINT, "payments", ids.key, &body).await?;
         let url = payment.confirmation["confirmation_url"].as_str();
         let url =
             url.ok_or_else(|| RequestError::Retryable("a payment without a page".to_owned()))?;
@@ -305,24 +316,29 @@ impl YooKassa {
         Ok(())
     }
 
-    /// The status of each payment opened since a time in seconds.
+    /// A page of the statuses of all payments.
     pub(crate) async fn list_statuses(
         &self,
-        since_s: i64,
-    ) -> Result<Vec<(String, PaymentStatus)>, RequestError> {
+        (since_s, cursor): ListPosition,
+    ) -> Result<StatusPage, RequestError> {
         let filter = format!("created_at.gte={}", format_time(since_s));
-        let payments = self.list("payments", &filter, POLLED_PAGES_MAX).await?;
+        let page = self
+            .list_page("payments", &filter, cursor.as_deref())
+            .await?;
         // A payment with an unknown status is left to be polled singly.
-        let payments = payments.into_iter().filter_map(|payment: Payment| {
+        let payments = page.items.into_iter().filter_map(|payment: Payment| {
             let status = payment.status().ok()?;
             Some((payment.id, status))
         });
-        Ok(payments.collect())
+        Ok(StatusPage {
+            statuses: payments.collect(),
+            next: page.next_cursor,
+        })
     }
 
     async fn refunds_of(&self, reference: &str) -> Result<Vec<Refund>, RequestError> {
         let filter = format!("payment_id={reference}");
-        self.list("refunds", &filter, PAGES_MAX).await
+        self.list("refunds", &filter).await
     }
 
     pub(crate) async fn send_refund(
@@ -411,7 +427,7 @@ impl YooKassa {
     /// The changes since a time in seconds that the grid may have missed.
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<Change>, RequestError> {
         let filter = format!("created_at.gte={}", format_time(since_s));
-        let refunds: Vec<Refund> = self.list("refunds", &filter, PAGES_MAX).await?;
+        let refunds: Vec<Refund> = self.list("refunds", &filter).await?;
         let refunds = refunds.into_iter().filter(Refund::is_update);
         let refunds = refunds.map(|refund| Change {
             id: format!("{} {}", refund.id, refund.status),

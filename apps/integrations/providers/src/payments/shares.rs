@@ -1,0 +1,168 @@
+//! Divides a provider's payment pages among events. All rates are per minute.
+//!
+//! Events that need less than an equal share get what they need, and the others share the rest equally. Buyers check out up to
+//! minutes after their admission, so a room cannot wait for a queue to appear: it admits slightly below its share, less the pages
+//! that earlier buyers request again. A queue only corrects that.
+
+use app_rules::ticketing::order::{CheckoutPace, PageDemand};
+
+/// The part of its share that a room plans to use. The rest absorbs random peaks.
+const UTILISATION: f64 = 0.96;
+/// An event asks for enough pages to empty its queue in this many minutes.
+const QUEUE_DEMAND_MINUTES: f64 = 5.0 / 60.0;
+/// A queue of this duration is normal: it includes the requests in flight.
+const NORMAL_QUEUE_MINUTES: f64 = 1.5 / 60.0;
+/// A room slows down enough to remove a longer queue in this time.
+const DRAIN_MINUTES: f64 = 20.0 / 60.0;
+/// Throttling passes within seconds, and must not make a queue look so slow that it rejects checkouts.
+const FRACTION_MIN: f64 = 0.25;
+/// A smaller change of a pace is not worth a command.
+const CHANGE_PERCENT_MIN: u64 = 2;
+
+fn wanted(event: &PageDemand) -> f64 {
+    let admitted = f64::from(event.room_per_minute.unwrap_or(0));
+    let expected = (admitted + f64::from(event.repeats_per_minute)) / UTILISATION;
+    expected.max(event.requests_per_minute.into()) + f64::from(event.waiting) / QUEUE_DEMAND_MINUTES
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Shares {
+    /// The rate that any event can count on.
+    level: f64,
+    /// The rate that no event wants.
+    spare: f64,
+}
+
+impl Shares {
+    pub(super) fn new<'a>(capacity: f64, events: impl Iterator<Item = &'a PageDemand>) -> Self {
+        let mut wants: Vec<f64> = events.map(wanted).filter(|rate| *rate > 0.0).collect();
+        wants.sort_by(f64::total_cmp);
+        let (mut level, mut spare) = (capacity, capacity);
+        for (served, want) in wants.iter().enumerate() {
+            level = spare / (wants.len() - served) as f64;
+            spare -= want.min(level);
+        }
+        Self { level, spare }
+    }
+
+    /// The rate that an event is expected to use.
+    pub(super) fn used_by(self, event: &PageDemand) -> f64 {
+        wanted(event).min(self.level)
+    }
+
+    /// An event's pace. `fraction` is the part of the rate that the provider's throttling leaves.
+    pub(super) fn pace(self, event: &PageDemand, fraction: f64, is_down: bool) -> CheckoutPace {
+        let pages = self.level.max(self.used_by(event) + self.spare) * fraction.max(FRACTION_MIN);
+        let excess = f64::from(event.waiting) - (pages * NORMAL_QUEUE_MINUTES).ceil();
+        // One buyer who keeps editing a basket must not stop the room.
+        let repeats = f64::from(event.repeats_per_minute).min(pages / 2.0);
+        let admissions = pages * UTILISATION - repeats - excess.max(0.0) / DRAIN_MINUTES;
+        CheckoutPace {
+            pages_per_minute: (pages.round() as u32).max(1),
+            admissions_per_minute: match is_down && event.waiting > 0 {
+                true => 0,
+                false => admissions.max(0.0).round() as u32,
+            },
+        }
+    }
+}
+
+/// Whether an event's stored pace must be replaced.
+pub(super) fn is_outdated(event: &PageDemand, pace: CheckoutPace) -> bool {
+    let differs = |old: u32, new: u32| {
+        u64::from(old.abs_diff(new)) * 100 > u64::from(old) * CHANGE_PERCENT_MIN
+    };
+    event.pace.is_none_or(|old| {
+        differs(old.pages_per_minute, pace.pages_per_minute)
+            || (event.room_per_minute.is_some()
+                && differs(old.admissions_per_minute, pace.admissions_per_minute))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use app_rules::{Currency, EventId};
+    use uuid::Uuid;
+
+    use super::*;
+
+    const CAPACITY: f64 = 1_500.0;
+
+    fn room(per_minute: u32) -> PageDemand {
+        PageDemand {
+            event_id: EventId(Uuid::nil()),
+            currency: Currency::from_code("EUR").expect("known"),
+            waiting: 0,
+            longest_wait_ms: 0,
+            requests_per_minute: 0,
+            repeats_per_minute: 0,
+            room_per_minute: Some(per_minute),
+            needs_no_pages: false,
+            pace: None,
+        }
+    }
+
+    fn first_pace(events: &[PageDemand], is_down: bool) -> CheckoutPace {
+        Shares::new(CAPACITY, events.iter()).pace(&events[0], 1.0, is_down)
+    }
+
+    #[test]
+    fn busy_rooms_share_what_other_events_leave() {
+        let busy = room(60_000);
+        let shop = PageDemand {
+            room_per_minute: None,
+            requests_per_minute: 300,
+            ..busy
+        };
+        let pages = |events: &[PageDemand]| first_pace(events, false).pages_per_minute;
+        assert_eq!(pages(&[busy, room(0)]), 1_500);
+        assert_eq!(pages(&[busy, shop]), 1_200);
+        assert_eq!(pages(&[busy, busy, shop]), 600);
+    }
+
+    #[test]
+    fn a_long_queue_or_an_outage_stops_admissions() {
+        let admissions = |waiting, is_down| {
+            first_pace(
+                &[PageDemand {
+                    waiting,
+                    ..room(60_000)
+                }],
+                is_down,
+            )
+            .admissions_per_minute
+        };
+        assert_eq!(
+            [20, 138, 600].map(|waiting| admissions(waiting, false)),
+            [1_440, 1_140, 0]
+        );
+        assert_eq!(admissions(20, true), 0);
+    }
+
+    /// In steps of a second. Buyers check out 10 to 40 s after admission, and 15 % need another page 30 s after their first.
+    #[test]
+    fn a_sale_uses_the_providers_rate_with_a_short_queue() {
+        let (mut firsts, mut repeats) = ([0.0; 1_000], [0.0; 1_000]);
+        let (mut waiting, mut opened, mut slow_seconds) = (0.0_f64, 0.0, 0);
+        for second in 10..910 {
+            let event = PageDemand {
+                waiting: waiting as u32,
+                repeats_per_minute: (repeats[second - 10..second].iter().sum::<f64>() * 6.0) as u32,
+                ..room(60_000)
+            };
+            let admitted = f64::from(first_pace(&[event], false).admissions_per_minute) / 60.0;
+            firsts[second + 10..second + 40]
+                .iter_mut()
+                .for_each(|count| *count += admitted / 30.0);
+            repeats[second + 30] = firsts[second] * 0.15;
+            waiting += firsts[second] + repeats[second];
+            let served = waiting.min(CAPACITY / 60.0);
+            (waiting, opened) = (waiting - served, opened + served);
+            slow_seconds += u32::from(waiting > 2.5 * CAPACITY / 60.0);
+        }
+        assert!(
+            opened > 0.9 * CAPACITY * 15.0 && slow_seconds < 45,
+            "{opened}, {slow_seconds}"
+        );
+    }
+}
