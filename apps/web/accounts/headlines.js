@@ -27,6 +27,7 @@ const kinds = () => ({
   seats_moved: [t("Your seats have changed, and you have new tickets"), "/orders"],
   seats_taken_out: [t("Your seats were removed and will be refunded"), "/orders"],
   hold_taken_out: [t("Your reserved seats are no longer available"), "/event/"],
+  payment_expired: [t("Your time to pay has run out"), "/orders"],
   payment_failed: [t("Your payment failed"), "/orders"],
   paid_too_late: [t("Your payment arrived too late and will be refunded"), "/orders"],
   money_back: [t("Your refund is on its way"), "/orders"],

@@ -113,6 +113,7 @@ const BY_CODE = {
   no_account: t("No account has this email address or username."),
   no_cash: t("Cash payments need a fiscal cash register. Please take a card payment."),
   amount_too_small: t("This amount is below the minimum that can be charged. Please add a ticket, remove the promo code, or change the part paid from your wallet."),
+  checkout_queue_full: t("Too many customers are paying right now. Please try again in a minute, before your reservation expires."),
   not_published: t("This event is not published yet."),
   presale_code_needed: t("These seats are from a presale, so the promo code cannot be removed until general sales start."),
   on_sale_too_late: t("Sales must start longer before the event."),

@@ -1,5 +1,6 @@
 /** The dashboard's overview tab: revenue, ticket sales and check-ins, with charts. */
 /** @import { EventFigures, FiguresOverTime, Money, PaidBy } from "../../../../client/npm/calls.js" */
+import { queueFigures, readQueue } from "./boxqueue.js";
 import { ask, dayAndTime, figure, number, redraw, stand } from "./boxstand.js";
 import { barChart, spanChart } from "../../common/chart.js";
 import { locale, t } from "../../common/language.js";
@@ -78,9 +79,11 @@ function tiles({ sections, let_in: letIn, being_paid: paying, settlement }) {
 }
 
 export async function lookAtFigures() {
+  const reading = readQueue();
   /** @type {EventFigures} */
   const figures = await ask("/v1/shows/figures");
-  redraw(at("figures"), figures, () => tiles(figures));
+  const queue = await reading;
+  redraw(at("figures"), [figures, queue], () => [...tiles(figures), ...queueFigures(queue)]);
   redraw(at("sale-charts"), [figures, stand.event.time_zone], () => charts(figures));
   at("figures").ariaBusy = "false";
 }

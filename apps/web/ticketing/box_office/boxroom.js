@@ -1,5 +1,7 @@
 /** The organiser's waiting room tab: creating the room, controlling it, showing its status and verifying its draw. */
 /** @typedef {import("../../../../client/npm/spacegrid.js").WaitingRoom & Record<"rate_per_minute" | "passes_open" | "passes_open_max" | "admitted" | "bought" | "expired" | "given_back" | "left", number>} Room */
+/** @import { CheckoutQueue } from "../../../../client/npm/calls.js" */
+import { paceNote, queueFigures, readQueue } from "./boxqueue.js";
 import { done, eventId, figure, number, redraw, stand, tell, trying } from "./boxstand.js";
 import { checkDraw, sealOf } from "../shop/draw.js";
 import { beside, folded, textField, timeField, wholeField } from "../../common/fields.js";
@@ -92,8 +94,8 @@ function button(key, text, action) {
   return make("button", { id: `room-${key}`, type: "button", class: ["create", "open"].includes(key) && "primary", "data-key": key, click: () => trying(action) }, text);
 }
 
-/** @param {Room} room */
-function shown(room) {
+/** @param {Room} room @param {CheckoutQueue | null} queue */
+function shown(room, queue) {
   const phases = {
     gathering: t("The waiting room is open. Draw: {time}.", { time: when(room.opens_at, stand.event.time_zone) }),
     sealed: t("The list is closed. Enter your secret to hold the draw."),
@@ -108,11 +110,12 @@ function shown(room) {
   ];
   const figures = [
     figure(t("In the queue"), number(room.waiting), t("Joined in total: {number}", { number: number(room.entries) })),
-    figure(t("Admissions per minute"), number(room.rate_per_minute)),
+    figure(t("Admissions per minute"), number(room.rate_per_minute), paceNote(queue, room.rate_per_minute)),
     figure(t("Choosing seats"), number(room.passes_open), t("Maximum: {number}", { number: number(room.passes_open_max) })),
     figure(t("Admitted so far"), number(room.admitted)),
     figure(t("Purchased"), number(room.bought)),
     figure(t("Left the queue"), number(room.left + room.given_back), t("Timed out: {number}", { number: number(room.expired) })),
+    ...queueFigures(queue),
   ];
   return [
     make("div", { class: "card stack" }, make("h2", { id: "room-stands" }, stands.filter(Boolean).join(" ")), make("div", { class: "row wrap" }, ...deeds)),
@@ -130,5 +133,6 @@ function offer() {
 export async function lookAtRoom() {
   /** @type {Room | null} */
   const room = stand.event.waiting_room ? await grid.get(PATH) : null;
-  redraw(at("panel-room"), [room, stand.rules], () => (room ? shown(room) : offer()));
+  const queue = room && (await readQueue());
+  redraw(at("panel-room"), [room, queue, stand.rules], () => (room ? shown(room, queue) : offer()));
 }

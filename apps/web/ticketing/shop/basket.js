@@ -613,7 +613,7 @@ export class Basket {
       this.till?.show([...this.holds.values()]);
     }
     const first = holds.map((hold) => this.till?.endOf(hold)).sort()[0] ?? null;
-    this.clock.at = first;
+    this.clock.at = this.till?.isQueued ? null : first;
     this.showNext();
     show(at("tickets-part"), this.tickets.length > 0);
     this.showTickets().catch((error) => tell("error", failureText(error)));

@@ -4,6 +4,7 @@
 import { t } from "../../common/language.js";
 import { grid } from "../../common/page.js";
 import { payAt } from "../../payments/paying.js";
+import { showQueue } from "./checkoutqueue.js";
 
 /** The return address after a payment, whether or not it succeeded. */
 const BACK = "/orders";
@@ -17,6 +18,7 @@ export class PaymentPage {
     this.heard = new Map();
     /** The order whose payment page is awaited. @type {Order | null} */
     this.begun = null;
+    this.hideQueue = () => {};
   }
 
   /**
@@ -30,12 +32,19 @@ export class PaymentPage {
     if (order.total.amount !== sum.amount) {
       return false;
     }
-    this.begun = order;
+    this.waitFor(order);
     // The update with the payment page may arrive before this response.
     const heard = this.heard.get(order.order_id);
     this.go(order);
     heard && this.go(heard);
     return true;
+  }
+
+  /** Shows the queue until the order has its payment page. @param {Order} order */
+  waitFor(order) {
+    this.begun = order;
+    this.hideQueue();
+    this.hideQueue = showQueue(order);
   }
 
   /** @param {Order} order */
@@ -53,13 +62,15 @@ export class PaymentPage {
       return;
     }
     this.begun = null;
+    this.hideQueue();
     if (order.stage === "open" && order.url) {
       location.assign(payAt(order.url, BACK));
     } else if (order.stage === "paid" || order.stage === "promised") {
       location.assign(BACK);
     } else if (begun.from_wallet && !order.from_wallet) {
       this.onNone(t("Your wallet balance is too low. You have not been charged. Please check the amount and try again."));
-    } else {
+    } else if (order.stage !== "lapsed" || Date.parse(begun.pay_until ?? "") <= grid.serverNow()) {
+      // An order that lapses earlier was ended by an edit of the basket.
       this.onNone(t("The payment page is unavailable right now. You have not been charged. Please try again in a moment."));
     }
   }

@@ -50,7 +50,7 @@ const note = (/** @type {string} */ text) => make("span", { class: "hint note" }
 function nextSteps({ event_id, stage, url, pay_until, total }, tryAgain) {
   const until = pay_until ? note(t("Your seats are reserved until {time}.", { time: moment(pay_until, grid.serverNow()) })) : null;
   if (stage === "opening") {
-    return [note(t("The payment page will open in a moment."))];
+    return [note(t("Waiting for the payment page")), make("a", { class: "button", href: `/event/${event_id}` }, t("Continue to payment"))];
   }
   if (stage === "promised") {
     return [note(t("Your bank is still processing the payment. You do not need to do anything.")), until];
@@ -102,7 +102,7 @@ export function stageNews({ stage }) {
   const texts = {
     too_late: ["error", t("Your payment arrived after the seats had been sold. You will get a full refund.")],
     declined: ["error", t("Your payment was declined. You have not been charged.")],
-    lapsed: ["error", t("The payment was not completed. You have not been charged.")],
+    lapsed: ["error", t("The payment was not completed. If it still arrives, you will get your tickets or a refund.")],
   };
   return texts[stage] ?? ["info", ""];
 }

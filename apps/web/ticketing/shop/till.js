@@ -68,6 +68,9 @@ export class Till {
   begin({ orders, wallets }) {
     this.wallets = new Map(wallets.map(({ balance }) => [balance.available.currency, balance.available]));
     orders.forEach((order) => this.page.hear(order));
+    // A reload keeps the buyer's place in the queue.
+    const queued = orders.find((order) => order.queued && order.event_id === this.eventId);
+    queued && !this.page.begun && this.page.waitFor(queued);
     this.onChange();
     // Restore the visitor's choice from before they left the page.
     at("from-wallet").checked ||= this.holds.some((hold) => this.orderOf(hold)?.from_wallet);
@@ -87,6 +90,11 @@ export class Till {
   /** A hold's payment deadline. The seats themselves may be held longer, until the provider has responded. @param {Hold} hold */
   endOf(hold) {
     return this.orderOf(hold)?.pay_until ?? hold.expires_at;
+  }
+
+  /** Whether the buyer waits for a payment page. The time to pay does not run meanwhile. */
+  get isQueued() {
+    return this.holds.some((hold) => this.orderOf(hold)?.queued);
   }
 
   get total() {
@@ -148,6 +156,9 @@ export class Till {
     const orders = this.holds.map((hold) => this.orderOf(hold)).filter((order) => order !== undefined);
     if (orders.some((order) => order.stage === "declined")) {
       return ["error", t("Your payment was declined and you have not been charged. Your seats are still reserved: try again, or use another payment method.")];
+    }
+    if (this.isQueued) {
+      return ["info", `${t("Waiting for the payment page")}. ${t("Your seats stay reserved, and this wait is added to your time to pay.")}`];
     }
     const open = orders.find((order) => order.stage === "open");
     if (!open) {

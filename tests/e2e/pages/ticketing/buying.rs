@@ -275,6 +275,27 @@ async fn be_declined(page: &mut Page) {
         .await;
 }
 
+/// The provider is down during a second attempt. The buyer sees the queue, also after a reload, until the page opens.
+async fn wait_for_the_provider(page: &mut Page, sandbox: &str) {
+    let set_outage = async |away_ms: u64| {
+        let request = http_client::plain().post(format!("{sandbox}/behaviour"));
+        let response = request.json(&json!({ "away_ms": away_ms })).send().await;
+        assert!(response.expect("it responds").status().is_success());
+    };
+    set_outage(600_000).await;
+    click(page, "#confirm").await;
+    page.until(&has_text("paying", "Waiting for the payment page"))
+        .await;
+    page.eval("globalThis.isOld = true; void setTimeout(() => location.reload())")
+        .await;
+    page.until("!globalThis.isOld && document.getElementById('checkout-queue')?.open")
+        .await;
+    assert_usable(page).await;
+    page.screenshot("bar-2-in-the-queue.png").await;
+    set_outage(0).await;
+    page.until("location.pathname.startsWith('/pay/')").await;
+}
+
 /// The host's page lists the order, and rescheduling without a change has no effect.
 async fn check_host_page(host: &mut Page) {
     click(host, "#tab-orders").await;
@@ -323,6 +344,9 @@ async fn the_bottom_bar_pays_and_open_pages_say_that_the_event_is_cancelled() {
         .page(&address(format!("event/{event}")), PHONE)
         .await;
     pay_by_the_bar(&mut buyer).await;
+    let sandbox = buyer.eval("location.origin").await;
+    be_declined(&mut buyer).await;
+    wait_for_the_provider(&mut buyer, text(&sandbox)).await;
     be_declined(&mut buyer).await;
     enlarge_in(&mut buyer, "de").await;
     buyer
