@@ -305,7 +305,7 @@ export interface Subscription {
 
 export interface SeatMapSubscription extends Subscription {
   /** Changes `updatesPerS`, and fetches the pending changes at once. */
-  setPace(updatesPerS?: number): void;
+  setUpdatesPerS(updatesPerS?: number): void;
 }
 
 export interface BidReply {

@@ -378,7 +378,7 @@ class Subscription {
   }
 
   /** @param {number} [updatesPerS] */
-  setPace(updatesPerS) {
+  setUpdatesPerS(updatesPerS) {
     if (this.isOpen && updatesPerS !== this.updatesPerS) {
       this.updatesPerS = updatesPerS;
       this.client._open(this);

@@ -79,14 +79,15 @@ impl Pace {
     }
 
     /// The interval between merged updates, or `None` if updates are not merged.
-    pub(crate) fn interval_ms(self) -> Option<u64> {
+    pub fn interval_ms(self) -> Option<u64> {
         match self {
             Self::Immediate => None,
             Self::Merged(index) | Self::Compact(index) => UPDATE_INTERVALS_MS.get(index).copied(),
         }
     }
 
-    /// The effective pace for state updates, which are never sent more often than every `state_interval_ms`.
+    /// The effective pace for state updates, which are never sent more often than every `state_interval_ms`. A compact pace
+    /// rounds that up to a fixed interval, or down to the longest.
     pub fn for_state_updates(self, state_interval_ms: u64) -> Self {
         if let Self::Compact(index) = self {
             let fastest = UPDATE_INTERVALS_MS.partition_point(|ms| *ms < state_interval_ms);

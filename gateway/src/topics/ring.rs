@@ -142,7 +142,7 @@ pub(super) fn replay_messages<'a>(
 ) -> Vec<Bytes> {
     match pace {
         Pace::Immediate => past.filter_map(|event| event.payload_for(user)).collect(),
-        Pace::Merged(_) => merged_messages(past, user),
+        Pace::Merged(_) | Pace::Compact(_) => merged_messages(past, user),
     }
 }
 

@@ -35,7 +35,7 @@ async function load() {
   watching?.close();
   watching = grid.watchSeatMap(eventId, {
     onSnapshot: (data) => pickers.forEach((picker) => picker.view.setStates(data.sections)),
-    onEvent: (type, data) => pickers.forEach((picker) => picker.view.takeEvent(type, data)),
+    onEvent: (type, data) => pickers.forEach((picker) => picker.view.applySeatUpdate(type, data)),
   });
 }
 

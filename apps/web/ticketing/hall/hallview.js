@@ -139,7 +139,7 @@ export class HallView {
   }
 
   /** Applies a subscription's event if it is about seats, and returns their states. @param {string} type @param {unknown} data */
-  takeEvent(type, data) {
+  applySeatUpdate(type, data) {
     const seats = type === "seats_changed" ? /** @type {SeatMapEvents["seats_changed"]} */ (data).seats : [];
     for (const [index, packed] of type === "seats_packed" ? /** @type {SeatMapEvents["seats_packed"]} */ (data).sections : []) {
       // A section that the last snapshot lacks comes with the next one.

@@ -54,7 +54,7 @@ export class HallPart {
     this.showSelection();
     grid.watchSeatMap(event.id, {
       onSnapshot: ({ sections }) => this.picker.view.setStates(sections),
-      onEvent: (type, data) => this.picker.view.takeEvent(type, data),
+      onEvent: (type, data) => this.picker.view.applySeatUpdate(type, data),
       onError: sayProblem,
     });
     this.follow();

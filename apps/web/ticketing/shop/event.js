@@ -28,6 +28,8 @@ const RECENT_MOVE_MS = 60_000;
 const TICK_MS = 250;
 /** The rate of seat updates in a hidden tab and in the waiting room, where no seat can be chosen. */
 const IDLE_UPDATES_PER_S = 0.2;
+/** A change of rate costs a request, which a brief absence is not worth. */
+const IDLE_AFTER_MS = 3_000;
 
 const eventId = idInAddress();
 at("ask").href = askAddress({ kind: "event", id: eventId });
@@ -70,7 +72,8 @@ function showTitle() {
 }
 
 function setPace() {
-  seatUpdates.setPace(document.hidden || queue?.isClosed ? IDLE_UPDATES_PER_S : undefined);
+  const isIdle = () => document.hidden || queue?.isClosed;
+  isIdle() ? setTimeout(() => isIdle() && seatUpdates.setUpdatesPerS(IDLE_UPDATES_PER_S), IDLE_AFTER_MS) : seatUpdates.setUpdatesPerS();
 }
 
 async function loadQueue() {
@@ -165,10 +168,7 @@ function showHall() {
   const before = { total: basket.choice.total, count: basket.picked.size };
   if (version !== drawn) {
     drawn = version;
-    // A gateway of an older build has no prices in its layout.
-    const prices = new Map(event?.sections.map(({ name, price }) => [name, price]));
-    const sections = layout.sections.map((section) => ({ ...section, price: section.price ?? prices.get(section.name) }));
-    hall.show({ sections, landmarks, currency: snapshot.currency });
+    hall.show({ sections: layout.sections, landmarks, currency: snapshot.currency });
     basket.hallChanged();
   }
   showPrices(told, basket.picked.size === before.count ? before.total : null);
@@ -333,7 +333,7 @@ grid.watchShow(eventId, {
 const seatUpdates = grid.watchSeatMap(eventId, {
   onSnapshot: takeSnapshot,
   onEvent: (type, data) => {
-    hall.takeEvent(type, data).forEach(([label, state]) => basket.seatChanged(label, state));
+    hall.applySeatUpdate(type, data).forEach(([label, state]) => basket.seatChanged(label, state));
     showCounts();
     EVENTS[type]?.(data);
   },

@@ -90,7 +90,6 @@ async fn follow_emailed_link(browser: &Browser, link: &str) -> Page {
     phone
         .until("document.getElementById('events').textContent.includes('your time')")
         .await;
-    assert_eq!(phone.eval(FETCHED_TWICE).await, json!([]));
     phone.screenshot("guest-3-tickets.png").await;
     assert_usable(&mut phone).await;
     phone

@@ -1,5 +1,6 @@
 //! The current state of an event's seats, with the log index of each seat's last change. Kept for events that have subscribers.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -36,6 +37,8 @@ pub(crate) struct Board {
     /// One ASCII character per seat: `a`vailable, `h`eld, `s`old.
     states: String,
     counts: Vec<Counts>,
+    /// Each section's text in a compact snapshot, which new subscribers share until the section changes.
+    pub(super) packed: Vec<OnceCell<String>>,
     /// The log index of each seat's last change that this gateway has seen.
     changed_at: Vec<u64>,
     /// The log index of the last edit that requires a snapshot: of the name, a section's price, or the number of seats.
@@ -69,6 +72,7 @@ impl Board {
             counts: count(&layout, &seats.states),
             states: String::from_utf8(seats.states).ok()?,
             changed_at: vec![0; layout.len()],
+            packed: vec![OnceCell::new(); layout.sections.len()],
             redrawn_at: 0,
             layout: Arc::new(layout),
         })
@@ -88,6 +92,7 @@ impl Board {
         self.states.extend(std::iter::repeat_n('a', added));
         self.changed_at.resize(self.states.len(), 0);
         self.counts = count(&layout, self.states.as_bytes());
+        self.packed = vec![OnceCell::new(); layout.sections.len()];
         self.layout = Arc::new(layout);
         self.redraw(index);
     }
@@ -142,6 +147,7 @@ impl Board {
             _ => "a",
         };
         self.states.replace_range(place..=place, letter);
+        self.packed[section].take();
         let counts = &mut self.counts[section];
         *counts.of(old) -= 1;
         *counts.of(state) += 1;

@@ -21,7 +21,7 @@ const BYTES_PER_S: usize = 8_000;
 const DELIVERIES_PER_S: usize = 1_000;
 /// A larger audience gets an update every second, until that would exceed this rate.
 const DELIVERIES_PER_S_MAX: usize = 5_000;
-/// The budgets never make a map older than this.
+/// Beyond this, the budgets yield to the map's age.
 const PAUSE_MS_MAX: usize = 5_000;
 
 /// The data of an event's compact snapshot.
@@ -37,7 +37,7 @@ pub struct CompactSnapshotData<'a> {
 struct CompactSection<'a> {
     name: &'a str,
     /// The states, as in `seats_packed`. Skipped seats are available.
-    packed: String,
+    packed: &'a str,
 }
 
 /// The data of `seats_packed`.
@@ -51,16 +51,22 @@ pub struct SeatsPackedData {
 
 pub(super) fn snapshot(board: &Board) -> CompactSnapshotData<'_> {
     let layout = board.layout();
-    let sections = layout.sections.iter().map(|section| {
-        let states = board.states_of(section);
-        let groups = states.as_bytes().chunks(GROUP_SEATS).enumerate();
-        let taken = groups.filter(|(_, seats)| seats.iter().any(|state| *state != b'a'));
-        let packed = pack(&states, taken.map(|(group, _)| group));
-        CompactSection {
-            name: &section.name,
-            packed,
-        }
-    });
+    let sections = layout
+        .sections
+        .iter()
+        .zip(&board.packed)
+        .map(|(section, cached)| {
+            let packed = cached.get_or_init(|| {
+                let states = board.states_of(section);
+                let groups = states.as_bytes().chunks(GROUP_SEATS).enumerate();
+                let taken = groups.filter(|(_, seats)| seats.iter().any(|state| *state != b'a'));
+                pack(&states, taken.map(|(group, _)| group))
+            });
+            CompactSection {
+                name: &section.name,
+                packed,
+            }
+        });
     CompactSnapshotData {
         currency: layout.currency.code(),
         sections: sections.collect(),
@@ -111,9 +117,9 @@ fn pack(states: &str, groups: impl Iterator<Item = usize>) -> String {
 /// The least time between a message of this size to this many subscribers, and their next one.
 pub(super) fn pause_after(bytes: usize, subscribers: usize) -> Duration {
     let for_bytes = bytes * 1_000 / BYTES_PER_S;
-    let for_audience = (subscribers * 1_000 / DELIVERIES_PER_S).min(1_000);
-    let for_crowd = subscribers * 1_000 / DELIVERIES_PER_S_MAX;
-    let pause_ms = for_bytes.max(for_audience).max(for_crowd);
+    let within_a_second = (subscribers * 1_000 / DELIVERIES_PER_S).min(1_000);
+    let at_rate_max = subscribers * 1_000 / DELIVERIES_PER_S_MAX;
+    let pause_ms = for_bytes.max(within_a_second).max(at_rate_max);
     Duration::from_millis(pause_ms.min(PAUSE_MS_MAX) as u64)
 }
 
@@ -139,13 +145,15 @@ mod tests {
 
     #[test]
     fn added_seats_follow_the_others_of_their_section() {
-        let board = board(&larger_hall(), "ahsaaas");
+        let mut board = board(&larger_hall(), "ahsaaas");
         assert_eq!(
             json!(snapshot(&board))["sections"],
             json!([{"name": "A", "packed": "UF"}, {"name": "B", "packed": ""}])
         );
         let changed = update(&board, &[4, 5, 6].into());
         assert_eq!(json!(changed.sections), json!([[0, "1F"], [1, "@"]]));
+        board.set(1, 3, b'h');
+        assert_eq!(snapshot(&board).sections[1].packed, "A");
     }
 
     #[test]

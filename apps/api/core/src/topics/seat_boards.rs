@@ -139,7 +139,10 @@ impl StateTopic for EventTopic {
         let unseen = board.unseen_since(since);
         let message = unseen.map(|unseen| unseen_message(topic.id(), board, &unseen, pace, at));
         if let Some(message) = message.as_ref().filter(|_| pace.is_compact()) {
-            *paused_until = Some(now + pause_after(message.len(), self.subscribers.count(pace)));
+            let pause = pause_after(message.len(), self.subscribers.count(pace));
+            // A pause of exactly one interval would end just after the next update is due, and so double it.
+            let is_longer = Some(pause.as_millis() as u64) > pace.interval_ms();
+            *paused_until = is_longer.then(|| now + pause);
         }
         Poll::Ready(message)
     }
@@ -232,6 +235,9 @@ mod tests {
         let (ben, pace) = (outlet(), Pace::Compact(0));
         register_event(&mut registry, ID, ((BEN, 1), pace), Arc::clone(&ben));
         load_board(&mut registry, ID, loaded("aaaaa", at(0))).expect("complete");
+        for connection in 0..300 {
+            register_event(&mut registry, ID, ((ANNA, connection), pace), outlet());
+        }
         for (index, seat) in [(1, 0), (2, 4)] {
             registry.dispatch(&batch(index, vec![held(seat)]));
             registry.publish(pace);
