@@ -1401,7 +1401,7 @@ export class Spacegrid {
         signal: control.signal,
       });
       const date = Date.parse(response.headers.get("Date") ?? "");
-      const mayBeCached = response.headers.get("Cache-Control")?.includes("public");
+      const mayBeCached = /max-age=[1-9]/.test(response.headers.get("Cache-Control") ?? "");
       if (this._readings.length === 0 && date > 0 && !mayBeCached) {
         // It names whole seconds, so any ping knows better.
         this._readClock(date + 500, performance.now() - askedAt + 1_000);

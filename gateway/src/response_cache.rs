@@ -12,6 +12,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::cache::Cache;
 use crate::calls::CallResult;
+use crate::failure::Failure;
 use crate::grid::ReadPosition;
 use crate::pages::file::File;
 
@@ -24,6 +25,16 @@ const BYTES_MAX: usize = 32 << 20;
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// Requests with the same hash modulo this wait for each other's query.
 const LOCKS: usize = 256;
+/// Long enough for a query under overload. Requests must not queue behind the timeouts of a partition that is down.
+const LOCK_WAIT: Duration = Duration::from_secs(2);
+
+/// The last failed query under one lock.
+#[derive(Debug)]
+pub(crate) struct FailedQuery {
+    pub(crate) request: String,
+    pub(crate) failure: Failure,
+    pub(crate) queried_at: Instant,
+}
 
 #[derive(Debug)]
 struct Response {
@@ -37,7 +48,7 @@ struct Response {
 #[derive(Debug)]
 pub(crate) struct ResponseCache {
     responses: Cache<u64, Arc<Response>>,
-    locks: Vec<Mutex<()>>,
+    locks: Vec<Mutex<Option<FailedQuery>>>,
 }
 
 impl Default for ResponseCache {
@@ -64,11 +75,10 @@ impl ResponseCache {
         })
     }
 
-    /// Waits for another task's query for the same request. Gives up after [`AGE_MAX`], so that requests for a partition that is
-    /// down do not queue behind each other's timeouts.
-    pub(crate) async fn lock(&self, request: &str) -> Option<MutexGuard<'_, ()>> {
+    /// Waits for another task's query for the same request. Gives up after [`LOCK_WAIT`].
+    pub(crate) async fn lock(&self, request: &str) -> Option<MutexGuard<'_, Option<FailedQuery>>> {
         let lock = &self.locks[xxh3_64(request.as_bytes()) as usize % LOCKS];
-        tokio::time::timeout(AGE_MAX, lock.lock()).await.ok()
+        tokio::time::timeout(LOCK_WAIT, lock.lock()).await.ok()
     }
 
     /// Stores a response unless it is too large, and sets its [`CallResult::cached`].

@@ -13,6 +13,7 @@ use super::raw_request::RawRequest;
 use crate::auth::Caller;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
+use crate::response_cache::FailedQuery;
 use crate::shared::Shared;
 
 const PARAMETER: &str = "read";
@@ -58,20 +59,34 @@ pub(crate) async fn serve<'a>(
     if let Some(response) = hit() {
         return Ok(response);
     }
-    let lock = cache.lock(&request).await;
+    let mut lock = cache.lock(&request).await;
     if let Some(response) = hit() {
         return Ok(response);
     }
-    let visitor = Caller::anonymous(Uuid::from_u128(shared.edge.rng.unique()), by.caller.address);
-    let queried_at = Instant::now();
-    let mut public = run(Requester {
-        caller: visitor,
-        key: None,
-    })?
-    .await;
-    if let Ok(response) = &mut public {
-        cache.insert(request, response, queried_at);
-    }
+    // A crowd that waits for an event's publication shares `not_found`. A later request must not get it: the event may exist by then.
+    let failed = lock.as_deref().and_then(Option::as_ref);
+    let failed = failed.filter(|last| last.request == request && last.queried_at > arrived_at);
+    let public = if let Some(failed) = failed {
+        Err(failed.failure.clone())
+    } else {
+        let caller =
+            Caller::anonymous(Uuid::from_u128(shared.edge.rng.unique()), by.caller.address);
+        let queried_at = Instant::now();
+        let mut public = run(Requester { caller, key: None })?.await;
+        match (&mut public, lock.as_deref_mut()) {
+            (Ok(response), _) => cache.insert(request, response, queried_at),
+            (Err(failure), Some(last)) => {
+                let failure = failure.clone();
+                *last = Some(FailedQuery {
+                    request,
+                    failure,
+                    queried_at,
+                });
+            }
+            (Err(_), None) => {}
+        }
+        public
+    };
     drop(lock);
     match public {
         // Staff see a draft that visitors do not.

@@ -103,11 +103,11 @@ impl File {
             true => IMMUTABLE,
             false => REVALIDATE,
         };
-        self.answer_with(request, caching)
+        self.respond_with(request, caching)
     }
 
     /// Like [`Self::answer`], with this `Cache-Control` header.
-    pub fn answer_with(&self, request: &HeaderMap, caching: HeaderValue) -> Response {
+    pub fn respond_with(&self, request: &HeaderMap, caching: HeaderValue) -> Response {
         let gzipped = accepts_gzip(request).then(|| self.gzipped()).flatten();
         // RFC 9110 requires a distinct ETag for each encoding.
         let encoding_suffix = gzipped.map_or("", |_| "-gzip");

@@ -72,7 +72,7 @@ pub(super) fn cached_response(
         true => BRIEFLY_PUBLIC,
         false => NO_STORE,
     };
-    with_position(file.answer_with(request, caching), read_position)
+    with_position(file.respond_with(request, caching), read_position)
 }
 
 fn with_position(mut response: Response, read_position: Option<ReadPosition>) -> Response {

@@ -151,7 +151,8 @@ async fn serve(
     let mut path_values = path_values.iter().map(|(_, part)| Text(part.into()));
     let path_values: PathValues<'_> = [path_values.next(), path_values.next()];
     let take_wait = parts.extensions.remove::<TakeWait>();
-    let headers = call.is_cached.then(|| Box::new(parts.headers.clone()));
+    let may_be_cached = call.is_cached && parts.uri.query().is_some();
+    let headers = may_be_cached.then(|| Box::new(parts.headers.clone()));
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let ignored_fields = body.ignored_fields();

@@ -16,12 +16,13 @@ use super::views;
 use crate::protocol::view::EventView;
 use crate::state::CoreExt;
 
-/// Adds the details to these events. A node of an older build reports only whether an event is cancelled.
+/// Adds the details to these events. A node of an older build reports only whether an event is cancelled. Returns whether
+/// all partitions answered.
 pub(super) async fn add_details(
     shared: &Shared,
     events: &mut [EventView],
     (read, deadline): (Read, Instant),
-) {
+) -> bool {
     let mut by_partition: BTreeMap<PartitionId, Vec<EventId>> = BTreeMap::new();
     for event in events.iter() {
         let partition = shared.grid.layout.partition_of(event.event_id);
@@ -38,15 +39,18 @@ pub(super) async fn add_details(
             let grid = shared.app_grid();
             let response = grid.query_domain(partition, query.into(), read, deadline);
             match response.await {
-                Ok((domains::Answer::Tickets(answer), _)) => details_in(answer),
-                _ => Vec::new(),
+                Ok((domains::Answer::Tickets(answer), _)) => Some(details_in(answer)),
+                _ => None,
             }
         });
-    let about = join_all(queries).await.into_iter().flatten();
+    let answers = join_all(queries).await;
+    let is_complete = answers.iter().all(Option::is_some);
+    let about = answers.into_iter().flatten().flatten();
     let about: BTreeMap<EventId, EventMetadata> = about.map(|one| (one.event_id, one)).collect();
     for event in events {
         set_details(shared, event, about.get(&EventId(event.event_id)));
     }
+    is_complete
 }
 
 /// An event's view, from details that were already read.

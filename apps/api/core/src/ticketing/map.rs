@@ -22,7 +22,7 @@ use super::hall;
 use crate::grid::Visibility;
 use crate::state::CoreExt;
 
-/// A response to `?version=` never becomes wrong. It expires only because the event may become a draft again.
+/// No edit makes a response to `?version=` wrong. But the event may become a draft again, and a restored grid reuses versions.
 const VERSIONED: HeaderValue = HeaderValue::from_static("public, max-age=300");
 
 /// The oldest version of the hall that the caller accepts.
@@ -72,7 +72,7 @@ pub(crate) async fn show(
         (true, None) => REVALIDATE,
         (false, _) => NO_STORE,
     };
-    Ok(document.answer_with(&request, caching))
+    Ok(document.respond_with(&request, caching))
 }
 
 pub fn layout_route() -> Router<Arc<Shared>> {

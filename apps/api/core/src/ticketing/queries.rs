@@ -13,7 +13,7 @@ use gateway::grid::ReadPosition;
 use gateway::grid::scatter::{Partial, first};
 use gateway::protocol::page::{After, FirstOnes, Limit, PAGE_LIMIT_MAX, Page, Paging};
 use gateway::{Failure, Shared};
-use grid::Read;
+use grid::{GridError, Read};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
@@ -155,7 +155,12 @@ async fn show(
         Read::AtLeast(read_position.position),
         context.grid().deadline(),
     );
-    event_details::add_details(context.shared, std::slice::from_mut(&mut view), read).await;
+    let views = std::slice::from_mut(&mut view);
+    let is_complete = event_details::add_details(context.shared, views, read).await;
+    // Caches would show a cancelled event to a whole crowd as on sale.
+    if !is_complete && matches!(context.fresh, Read::Stale) {
+        return Err(GridError::Unavailable.into());
+    }
     Ok(Positioned(view, read_position))
 }
 

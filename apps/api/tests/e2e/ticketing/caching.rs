@@ -61,6 +61,14 @@ async fn a_published_event_is_cacheable_and_a_draft_is_not() {
     assert_not_stored(&grid, &draft).await;
     let (status, _) = grid.get(&format!("/v1/events/{draft}?read=stale")).await;
     assert_eq!(status, StatusCode::NOT_FOUND);
+    let edit = json!({"event_id": draft, "draft": false});
+    grid.post("/v1/shows/edit", host(), edit).await;
+    let (status, _) = grid.get(&format!("/v1/events/{draft}?read=stale")).await;
+    assert_eq!(
+        status,
+        StatusCode::OK,
+        "an earlier `not_found` is not reused"
+    );
     grid.stop().await;
 }
 
