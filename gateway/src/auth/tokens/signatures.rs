@@ -2,7 +2,7 @@
 //!
 //! `jsonwebtoken` still parses tokens and checks their claims. Its own provider signs, and verifies shared secrets.
 
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Once};
 
 use jsonwebtoken::crypto::rust_crypto::DEFAULT_PROVIDER;
 use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier};
@@ -21,8 +21,12 @@ static PROVIDER: LazyLock<CryptoProvider> = LazyLock::new(|| CryptoProvider {
 
 /// Makes this process verify with `ring`. Call it before the first token is signed or verified, which would select the default.
 pub fn verify_with_ring() {
-    // An error means that a provider is installed already, as for a second gateway in one process.
-    let _ = PROVIDER.install_default();
+    static INSTALL: Once = Once::new();
+    INSTALL.call_once(|| {
+        if PROVIDER.install_default().is_err() {
+            tracing::warn!("a token was used before the gateway started, so verification is slower: report this as a bug");
+        }
+    });
 }
 
 enum PublicKey {
