@@ -263,8 +263,8 @@ async function takeRules(rules) {
   }
   const timing = [rules?.moved?.at, rules?.time_zone].filter(Boolean).join(" ");
   const isJustMoved = rules?.moved && grid.serverNow() - Date.parse(rules.moved.at) < RECENT_MOVE_MS;
-  const isShown = (await firstRead) && isFirst && !isJustMoved && (!rules?.time_zone || rules.time_zone === event?.time_zone);
-  if (isShown || (timing !== shownTiming && (await readEvent()))) {
+  const isTimingKnown = (await firstRead) && isFirst && !isJustMoved && (!rules?.time_zone || rules.time_zone === event?.time_zone);
+  if (isTimingKnown || (timing !== shownTiming && (await readEvent()))) {
     shownTiming = timing;
   }
 }

@@ -281,7 +281,7 @@ async function failed(error) {
 
 function forgetResponses() {
   responses.clear();
-  seen.forEach((id) => events.delete(id));
+  [...seen, ...[...orders.values()].filter(isWaiting).map((order) => order.event_id)].forEach((id) => events.delete(id));
 }
 
 /** @param {number} ms */
@@ -297,11 +297,11 @@ function lookIn(ms) {
 /** Schedules a debounced refresh. */
 function lookSoon() {
   forgetResponses();
-  lookAtTickets();
+  refreshTickets();
 }
 
 /** Like `lookSoon`, but keeps the events, profiles and offers that the page has read. */
-function lookAtTickets() {
+function refreshTickets() {
   // Discard a refresh in flight, which may have missed the change.
   looks += 1;
   lookIn(LOOK_AFTER_MS);
@@ -314,7 +314,7 @@ function take(order) {
   if (before !== undefined && before !== order.stage && !order.replaced_by) {
     order.stage === "paid" && notePaid(order);
     sayForNow(at("said"), ...stageNews(order));
-    lookAtTickets();
+    refreshTickets();
   } else {
     events.delete(order.event_id);
     lookSoon();
@@ -325,7 +325,7 @@ function take(order) {
 function lookAgain() {
   const open = [...orders.values()].filter((order) => order.stage === "open");
   open.forEach(({ event_id, order_id }) => void grid.call("look_again", { event_id, order_id }).catch(() => {}));
-  looks === 0 ? lookAtTickets() : lookSoon();
+  looks === 0 ? refreshTickets() : lookSoon();
 }
 
 /** Shows the payments of archived events. They come from the database, so they are loaded only on request. */
@@ -407,7 +407,7 @@ async function start() {
     // Tickets are still shown if the profile fails to load.
   });
   if (isByLink()) {
-    lookAtTickets();
+    refreshTickets();
   } else {
     watch();
   }
