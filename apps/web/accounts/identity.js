@@ -12,7 +12,7 @@
  * @import { Entered } from "../../../client/npm/calls.js"
  * @typedef {{token: string, startsAt: number, endsAt: number, refreshToken: string | null, isOfProvider: boolean,
  *   name: string, isOfAccount?: boolean}} Session times by the own clock
- * @typedef {(what: "began" | "renewed" | "ending" | "ended" | "named", token: string) => void} SessionListener
+ * @typedef {(what: "logged_in" | "renewed" | "ending" | "ended" | "named", token: string) => void} SessionListener
  */
 import { bearer, Spacegrid, SpacegridError, trusted } from "../../../client/npm/spacegrid.js";
 import { claimsOf, LoginFailed, OpenId } from "./openid.js";
@@ -126,8 +126,11 @@ export function startAccount(entered, more = {}) {
   isRenewal && tell("renewed");
 }
 
-/** Notifies the session's listeners with `began`: an anonymous visitor has logged in, and stays on this page. */
-export const announceLogin = () => tell("began");
+/** Notifies the session's listeners with `logged_in`: an anonymous visitor has logged in, and stays on this page. */
+export function announceLogin() {
+  store(tab, RETURN_AS, null);
+  tell("logged_in");
+}
 
 /** @param {Session | null} one */
 const userOf = (one) => claimsOf(one?.token ?? "")?.sub;

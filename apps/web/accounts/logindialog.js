@@ -1,6 +1,6 @@
 /** Logs a visitor in without leaving the page, which keeps its data and the visitor's choices. */
 /** @import { Login } from "../../../client/npm/spacegrid.js" */
-import { announceLogin, comeBackTo } from "./identity.js";
+import { announceLogin } from "./identity.js";
 import { offerLogin } from "./loginform.js";
 import { OpenId } from "./openid.js";
 import { answerOf, at } from "../common/page.js";
@@ -12,8 +12,6 @@ export async function askForLogin(login) {
   if (dialog.open) {
     return false;
   }
-  // An identity provider and an emailed link lead to the login page, which returns here.
-  comeBackTo(location.pathname + location.search + location.hash);
   // Until now the form was a template, so that password managers left the page alone.
   if (template.content.hasChildNodes()) {
     template.after(template.content);

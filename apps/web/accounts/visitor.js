@@ -2,25 +2,31 @@
 /** @import { Login } from "../../../client/npm/spacegrid.js" */
 import { grid } from "../common/client.js";
 import { at, say, show } from "../common/elements.js";
-import { description, forget, goToLogin, hasAccount, hasLogin, isByLink, isKnown, isPassing, isStillLoggedIn, leave, logOut, offersAccounts, onSession, rename, rise, visitorName } from "./identity.js";
+import { comeBackTo, description, forget, goToLogin, hasAccount, hasLogin, isByLink, isKnown, isPassing, isStillLoggedIn, leave, logOut, offersAccounts, onSession, rename, rise, visitorName } from "./identity.js";
 import { t } from "../common/language.js";
+import { OpenId } from "./openid.js";
 import { codeOf, failureText } from "../common/refusals.js";
 import { forgetTexts } from "../common/storage.js";
 
 /** Null once the page has had a user, whose data it may still show. @type {((login: Login) => Promise<boolean>) | null} */
 let loginDialog = null;
 
-/** Makes anonymous visitors log in by a dialog. The page must handle the session's `began`. @param {(login: Login) => Promise<boolean>} ask */
+/** Makes anonymous visitors log in by a dialog. The page must handle the session's `logged_in`. @param {(login: Login) => Promise<boolean>} ask */
 export function useLoginDialog(ask) {
   loginDialog = hasLogin() ? null : ask;
 }
 
-/** Opens the login dialog, or else leaves for the login page. Resolves to true after a login on this page. */
+/** Opens the login dialog, or else leaves the page. Resolves to true if the visitor's action can now be repeated. */
 async function logIn() {
   const login = await description();
-  const hasForm = login.mode !== "trusted" && (login.guests_may_buy || login.accounts);
-  // The dialog's script may fail to load.
-  return loginDialog && hasForm ? loginDialog(login).catch(goToLogin) : goToLogin();
+  if (!loginDialog || login.mode === "trusted") {
+    return goToLogin();
+  }
+  // An identity provider and an emailed link lead to the login page, which returns here.
+  comeBackTo(location.pathname + location.search + location.hash);
+  const onlyProvider = !login.guests_may_buy && !login.accounts && login.provider;
+  // If the provider or the dialog's script is unreachable, the login page tries again and shows the error.
+  return (onlyProvider ? new OpenId(onlyProvider).begin() : loginDialog(login)).catch(goToLogin);
 }
 
 /** Repeats the click or the submission that needed a login. @param {Element} element */
@@ -146,7 +152,7 @@ function startSession() {
     void showVisitor();
   };
   onSession((what, token) => {
-    if (what === "began") {
+    if (what === "logged_in") {
       loginDialog = null;
       grid.reconnect();
       document.querySelectorAll(".for-guests").forEach((hint) => show(hint, false));

@@ -112,5 +112,5 @@ export function startFrame() {
   });
   showUserControls();
   // Deferred until the anonymous connection is closed, which would reject the subscription.
-  onSession((what) => what === "began" && queueMicrotask(showUserControls));
+  onSession((what) => what === "logged_in" && queueMicrotask(showUserControls));
 }

@@ -131,7 +131,7 @@ function startBanner() {
     }
   };
   // The new connection after a login is no outage.
-  onSession((what) => (wasLive &&= what !== "began"));
+  onSession((what) => (wasLive &&= what !== "logged_in"));
   grid.on("live", look);
   grid.on("status", look);
   grid.on("subscriptions", ({ interrupted }) => {

@@ -11,7 +11,7 @@ import { pricesOf } from "../hall/venue.js";
 /** The most seats that one request can ask for. */
 const QUANTITY_MAX = 100;
 /** The form's values last as long as the tab, so that they survive a login at an identity provider. */
-const VALUES_AS = "spacegrid.best.";
+const STORAGE_PREFIX = "spacegrid.best.";
 const FIELDS = /** @type {const} */ (["quantity", "wheelchairs", "section", "best-price"]);
 
 /** Replaces all options after the first, keeping the selected value if it still exists. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
@@ -24,9 +24,9 @@ export class BestForm {
   constructor(eventId, hall) {
     this.hall = hall;
     /** The stored values, until the hall's sections and prices are offered. @type {Partial<Record<string, string>>} */
-    this.restored = stored(tab, VALUES_AS + eventId) ?? {};
+    this.restored = stored(tab, STORAGE_PREFIX + eventId) ?? {};
     [at("quantity"), at("wheelchairs")].forEach((field) => (field.value = this.restored[field.id] ?? field.value));
-    at("best-form").addEventListener("input", () => store(tab, VALUES_AS + eventId, Object.fromEntries(FIELDS.map((id) => [id, at(id).value]))));
+    at("best-form").addEventListener("input", () => store(tab, STORAGE_PREFIX + eventId, Object.fromEntries(FIELDS.map((id) => [id, at(id).value]))));
     at("section").addEventListener("change", () => this.showPrices());
   }
 

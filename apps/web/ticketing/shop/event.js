@@ -11,7 +11,7 @@ import { t } from "../../common/language.js";
 import { askAddress } from "../../desk/about.js";
 import { isPassing, onSession } from "../../accounts/identity.js";
 import { useLoginDialog } from "../../accounts/visitor.js";
-import { at, codeOf, failureText, grid, idInAddress, say, setTitle, show, startPage } from "../../common/page.js";
+import { at, codeOf, failureText, grid, idInAddress, say, sayForNow, setTitle, show, startPage } from "../../common/page.js";
 import { hasEnded, when } from "../../common/times.js";
 import { Basket } from "./basket.js";
 import { BestForm } from "./bestform.js";
@@ -290,12 +290,22 @@ const EVENTS = {
 };
 
 startPage();
-useLoginDialog(async (login) => (await import("../../accounts/logindialog.js")).askForLogin(login));
-onSession((what) => {
-  if (what === "began" && !event) {
+useLoginDialog(async (login) => {
+  const offer = () => JSON.stringify([basket.seatsText([...basket.picked]), basket.choice.total, best.prices.map(hall.map.priceNow)]);
+  const before = drawn && !queue?.isClosed && offer();
+  const { askForLogin } = await import("../../accounts/logindialog.js");
+  const isLoggedIn = await askForLogin(login);
+  if (isLoggedIn && before && before !== offer()) {
+    sayForNow(at("basket-message"), "error", t("Seats or prices changed while you were logging in. Please check your selection."));
+    return false;
+  }
+  return isLoggedIn;
+});
+onSession(async (what) => {
+  if (what === "logged_in" && !(await firstRead)) {
     // It may be a draft that this user can see.
     location.reload();
-  } else if (what === "began") {
+  } else if (what === "logged_in") {
     basket.showBuyerHint();
     // A new guest has no holds or tickets.
     isPassing() || void basket.load();
