@@ -24,8 +24,8 @@ function byEvent(things) {
   return [...groups].slice(0, SHOWN_MAX);
 }
 
-/** @param {string} id @returns {Promise<EventDescription>} */
-const eventOf = (id) => grid.get(`/v1/events/${id}?read=stale`);
+/** A bounded age bypasses the caches, which may lack the cancellation that caused this load. @param {string} id @returns {Promise<EventDescription>} */
+const eventOf = (id) => grid.get(`/v1/events/${id}?read=stale&max_age_ms=${TOGETHER_MS}`);
 
 /** @param {EventDescription} event */
 const cancelledRow = (event) => row("/orders", ["bad", t("Cancelled")], event.name, when(event.starts_at, event.time_zone));

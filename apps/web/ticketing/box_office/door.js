@@ -332,6 +332,10 @@ async function start() {
 async function readEvent(query = "") {
   /** @type {EventDescription} */
   const event = await grid.get(`/v1/events/${eventId}${query}`);
+  // A cached response may arrive after a current one.
+  if (query && evening) {
+    return;
+  }
   evening = event;
   show(at("cancelled"), Boolean(event.cancelled));
   at("name").textContent = event.name;

@@ -15,6 +15,7 @@ import { at, codeOf, failureText, grid, idInAddress, say, sayForNow, setTitle, s
 import { hasEnded, when } from "../../common/times.js";
 import { Basket } from "./basket.js";
 import { BestForm } from "./bestform.js";
+import { mayBeOutdated } from "./cachedevent.js";
 import { freeWords, HallView } from "../hall/hallview.js";
 import { openDeadlines, policyText } from "./returnpolicy.js";
 import { phaseOf, pricesIn, showBadge, showSale, stageOf, write } from "./salestate.js";
@@ -23,8 +24,6 @@ const LAYOUT_DEADLINE_MS = 60_000;
 /** All who watch hear of an edit at once: they ask for the hall over so long. */
 const LAYOUT_SPREAD_MS = 2_000;
 const LAYOUT_AGAIN_MS = 5_000;
-/** A cached description of the event may lack a rescheduling that is younger than this. */
-const RECENT_MOVE_MS = 60_000;
 const TICK_MS = 250;
 /** The rate of seat updates in a hidden tab and in the waiting room, where no seat can be chosen. */
 const IDLE_UPDATES_PER_S = 0.2;
@@ -262,8 +261,7 @@ async function takeRules(rules) {
     showCancelled(rules.cancelled.reason);
   }
   const timing = [rules?.moved?.at, rules?.time_zone].filter(Boolean).join(" ");
-  const isJustMoved = rules?.moved && grid.serverNow() - Date.parse(rules.moved.at) < RECENT_MOVE_MS;
-  const isTimingKnown = (await firstRead) && isFirst && !isJustMoved && (!rules?.time_zone || rules.time_zone === event?.time_zone);
+  const isTimingKnown = (await firstRead) && isFirst && event && !mayBeOutdated(event, rules ?? {}, grid.serverNow());
   if (isTimingKnown || (timing !== shownTiming && (await readEvent()))) {
     shownTiming = timing;
   }

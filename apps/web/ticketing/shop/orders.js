@@ -7,6 +7,7 @@
 /** @typedef {{order: Order, name: string, hasInvoice: boolean}} Named an order, its event's name, and whether it has or can have an invoice */
 import { onNews } from "../../accounts/bell.js";
 import { offerCode } from "../../accounts/buyer.js";
+import { mayBeOutdated } from "./cachedevent.js";
 import { PaymentPage } from "./checkout.js";
 import { confirmLatest, notePaid, setBuyer } from "./confirmation.js";
 import { attempt } from "../../accounts/forms.js";
@@ -42,8 +43,6 @@ const orders = paymentPage.heard;
 const events = new Map();
 /** Profiles and transfer offers, by client and name. @type {Map<Spacegrid, Map<string, Promise<any>>>} */
 const responses = new Map();
-/** Events whose rules changed while the page was open, which the gateway's cache may not show yet. @type {Set<string>} */
-const edited = new Set();
 /** Each show is fetched once, to learn whether it offers invoices. @type {Map<string, Promise<Show | null>>} */
 const shows = new Map();
 /** By order ID, the client for the user ID that owns the order. @type {Map<string, Spacegrid>} */
@@ -78,9 +77,16 @@ function once(client, name, read) {
   return response;
 }
 
-/** An event's description and sale rules, cached. @param {string} id @returns {Promise<[EventDescription, SaleRules]>} */
+/** @param {string} id @returns {Promise<[EventDescription, SaleRules]>} */
+async function readEvent(id) {
+  /** @type {[EventDescription, SaleRules]} */
+  const [event, rules] = await Promise.all([grid.get(`/v1/events/${id}?read=stale`), grid.get(`/v1/sales/rules?event_id=${id}`)]);
+  return [mayBeOutdated(event, rules, grid.serverNow()) ? await grid.get(`/v1/events/${id}`) : event, rules];
+}
+
+/** An event's description and sale rules, cached. @param {string} id */
 function eventOf(id) {
-  const known = events.get(id) ?? Promise.all([grid.get(`/v1/events/${id}${edited.has(id) ? "" : "?read=stale"}`), grid.get(`/v1/sales/rules?event_id=${id}`)]);
+  const known = events.get(id) ?? readEvent(id);
   events.set(id, known);
   known.catch(() => events.delete(id));
   return known;
@@ -241,11 +247,7 @@ function draw(outings, past, all, isPartial) {
 function watchRules({ event: { event_id: id } }) {
   if (!watched.has(id) && watched.size < WATCHED_MAX && !isByLink()) {
     watched.add(id);
-    const onEvent = () => {
-      edited.add(id);
-      lookSoon();
-    };
-    grid.watchRules(id, { onEvent });
+    grid.watchRules(id, { onEvent: lookSoon });
   }
 }
 
