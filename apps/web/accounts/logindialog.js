@@ -5,7 +5,9 @@ import { offerLogin } from "./loginform.js";
 import { OpenId } from "./openid.js";
 import { answerOf, at } from "../common/page.js";
 
-/** Resolves to whether the visitor has logged in. @param {Login} login */
+let onLoggedIn = () => {};
+
+/** Resolves to whether the visitor has logged in. @param {Login} login @returns {Promise<boolean>} */
 export async function askForLogin(login) {
   const [dialog, template] = [at("login-dialog"), at("login-template")];
   // A second click came while this module was loading.
@@ -18,10 +20,15 @@ export async function askForLogin(login) {
     at("login-cancel").addEventListener("click", () => dialog.close());
     offerLogin(login, login.provider && new OpenId(login.provider), () => {
       announceLogin();
-      dialog.close("yes");
+      dialog.close();
       // Password managers offer to save a password when its form disappears.
       dialog.replaceChildren();
+      onLoggedIn();
     });
   }
-  return (await answerOf(dialog)) === "yes";
+  return new Promise((resolve) => {
+    // The `close` event can come after the new connection has opened, and the visitor's action must be pending by then.
+    onLoggedIn = () => resolve(true);
+    void answerOf(dialog).then(() => resolve(false));
+  });
 }
