@@ -5,13 +5,13 @@ import { t } from "../../common/language.js";
 import { show as money, sum } from "../../common/money.js";
 import { at, make, Said, show } from "../../common/page.js";
 import { priceWords } from "../hall/seatwords.js";
-import { store, stored, tab } from "../../common/storage.js";
+import { store, stored, tab, TEXTS } from "../../common/storage.js";
 import { pricesOf } from "../hall/venue.js";
 
 /** The most seats that one request can ask for. */
 const QUANTITY_MAX = 100;
-/** The form's values last as long as the tab, so that they survive a login at an identity provider. */
-const STORAGE_PREFIX = "spacegrid.best.";
+/** The form's values survive a login at an identity provider. A logout removes them. */
+const STORAGE_PREFIX = `${TEXTS}best.`;
 const FIELDS = /** @type {const} */ (["quantity", "wheelchairs", "section", "best-price"]);
 
 /** Replaces all options after the first, keeping the selected value if it still exists. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
