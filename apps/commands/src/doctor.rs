@@ -56,13 +56,16 @@ fn buyers_confirm(gateways: impl Iterator<Item = (u64, AttachedGateway)>) -> Opt
 
 fn long_queues(attached: &Value) -> Vec<Finding> {
     let queues = Vec::<LongQueue>::deserialize(attached).unwrap_or_default();
-    let finding = |queue: LongQueue| {
-        Finding {
+    queues.into_iter().map(long_queue).collect()
+}
+
+fn long_queue(queue: LongQueue) -> Finding {
+    Finding {
         code: "checkouts_wait",
         severity: Severity::Warning,
         subject: format!("event {}", queue.event_id),
         cause: format!(
-            "{} buyers wait about {} s for their payment pages. The event's share of the provider's limit is {} pages a minute",
+            "{} buyers wait about {} s for their payment pages. While the provider works, the event gets {} pages a minute",
             queue.waiting, queue.wait_s, queue.pages_per_minute
         ),
         evidence: Vec::new(),
@@ -70,8 +73,6 @@ fn long_queues(attached: &Value) -> Vec<Finding> {
                  and set [payments.limits] (docs/guides/payments.md)"
             .to_owned(),
     }
-    };
-    queues.into_iter().map(finding).collect()
 }
 
 fn waiting_notifications(observed: &PartitionBacklog) -> Option<Finding> {

@@ -82,6 +82,9 @@ impl AppJobRunner {
             // The platform delivers a unit's webhook itself.
             None | Some(Task::UnitWebhook(_) | Task::UnitRequest(_)) => Step::unknown_job(),
             Some(Task::Wallet(task)) => pay((PaymentDomain::Wallet, task)).await,
+            Some(Task::Order(task)) if self.providers.must_send(task) => {
+                pay((PaymentDomain::Order, task)).await
+            }
             Some(Task::Order(task)) => {
                 payments::attempt_for_order(client, &self.providers, (attempt, job.at), task).await
             }

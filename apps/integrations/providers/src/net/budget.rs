@@ -65,6 +65,13 @@ pub(crate) struct Limits {
     pub(crate) concurrent: usize,
 }
 
+impl Limits {
+    /// The rate of pages that can also be paid: each needs a second request, which confirms or closes it.
+    pub(crate) fn pages_per_minute(self) -> f64 {
+        self.endpoint.min(self.account / 2.0) * 60.0
+    }
+}
+
 /// The rate limit of an endpoint or of the account. Each request takes one token.
 #[derive(Debug)]
 struct TokenBucket {
@@ -135,10 +142,12 @@ struct Limiter {
 
 impl Limiter {
     fn new(limits: Limits, now: Instant) -> Self {
+        // Pages must leave tokens of the account for polls: without webhooks, only those find a payment.
+        let pages = TokenBucket::new(limits.pages_per_minute() / 60.0, now);
         Self {
             limits,
             account: TokenBucket::new(limits.account, now),
-            endpoints: BTreeMap::new(),
+            endpoints: BTreeMap::from([(PAGE_ENDPOINT, pages)]),
             waiting: BTreeMap::new(),
             arrivals: 0,
             in_flight: Default::default(),
@@ -236,21 +245,16 @@ impl Budget {
         self.limiter.lock().limits
     }
 
-    /// Limits this node to a share of the provider's payment pages, from 0 to 1.
-    pub(crate) fn set_page_share(&self, share: f64) {
+    /// Limits this node to its share of the provider's payment pages.
+    pub(crate) fn limit_pages(&self, per_minute: f64) {
         let mut limiter = self.limiter.lock();
-        let rate_max = limiter.limits.endpoint * share;
-        limiter.endpoint(PAGE_ENDPOINT, Instant::now()).rate_max = rate_max;
+        limiter.endpoint(PAGE_ENDPOINT, Instant::now()).rate_max = per_minute / 60.0;
     }
 
-    /// The part of the rate of pages that the provider's throttling has left, up to 1.
-    pub(crate) fn page_fraction(&self) -> f64 {
-        let (mut limiter, now) = (self.limiter.lock(), Instant::now());
-        let of_account = limiter.account.refill(now).fraction;
-        limiter
-            .endpoint(PAGE_ENDPOINT, now)
-            .fraction
-            .min(of_account)
+    pub(crate) fn has_waiting_pages(&self) -> bool {
+        let limiter = self.limiter.lock();
+        let requests = limiter.waiting.get(&(Urgency::Open, PAGE_ENDPOINT));
+        requests.is_some_and(|requests| !requests.is_empty())
     }
 
     /// Waits until a request to an endpoint may be sent.
@@ -355,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn finishing_payments_takes_the_accounts_tokens_before_new_pages() {
+    fn confirmations_go_before_new_pages_and_pages_leave_tokens_for_polls() {
         let now = Instant::now();
         let mut limiter = Limiter::new(
             Limits {
@@ -370,6 +374,12 @@ mod tests {
         assert_eq!(
             [CHECKS, PAGES].map(|lane| limiter.waiting[&lane].len()),
             [0, 98]
+        );
+        enqueue(&mut limiter, POLLS, 100);
+        limiter.admit(now + Duration::from_secs(1));
+        assert_eq!(
+            [PAGES, POLLS].map(|lane| limiter.waiting[&lane].len()),
+            [92, 94]
         );
     }
 

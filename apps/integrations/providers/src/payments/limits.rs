@@ -30,7 +30,21 @@ pub struct LimitSettings {
     pub(crate) provider: ProviderLimits,
 }
 
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
+impl LimitSettings {
+    /// The names of the providers for which a limit is set.
+    pub(crate) fn providers(self) -> impl Iterator<Item = &'static str> {
+        [
+            ("stripe", self.stripe),
+            ("yookassa", self.yookassa),
+            ("provider", self.provider),
+        ]
+        .into_iter()
+        .filter(|(_, limits)| *limits != ProviderLimits::default())
+        .map(|(name, _)| name)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ProviderLimits {
     requests_per_second: Option<NonZeroU32>,
@@ -58,11 +72,6 @@ impl ProviderLimits {
 }
 
 impl Limits {
-    /// The rate of pages that can also be paid: each needs a second request, which confirms or closes it.
-    pub(crate) fn pages_per_minute(self) -> f64 {
-        self.endpoint.min(self.account / 2.0) * 60.0
-    }
-
     /// Runs only a few seconds' worth of jobs, because the checkout of another event waits behind the running ones.
     pub(crate) fn page_queue(self, name: &'static str) -> QueueSpec {
         let concurrency = (self.endpoint.min(self.account) * 4.0) as usize;
@@ -96,7 +105,8 @@ impl PollSchedule {
     pub(crate) fn book(&self, limits: Limits, now: Instant) -> Duration {
         let mut booked_until = self.0.lock();
         let at = booked_until.unwrap_or(now).clamp(now, now + POLL_DELAY_MAX);
-        *booked_until = Some(at + Duration::from_secs_f64(1.0 / (limits.endpoint * POLLING_SHARE)));
+        let per_second = limits.endpoint.min(limits.account) * POLLING_SHARE;
+        *booked_until = Some(at + Duration::from_secs_f64(1.0 / per_second));
         at - now
     }
 }
@@ -117,6 +127,7 @@ mod tests {
         let raised =
             parse("[stripe]\nrequests_per_second = 300\nendpoint_requests_per_second = 200");
         let raised = raised.expect("valid");
+        assert_eq!(Vec::from_iter(raised.providers()), ["stripe"]);
         let limits = raised.stripe.or(DEFAULT);
         assert_eq!(
             (limits.pages_per_minute(), limits.concurrent),

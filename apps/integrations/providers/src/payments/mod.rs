@@ -4,6 +4,7 @@
 //! job against it. The grid learns a payment's status by polling ([`open_payments`]), from [`provider_webhooks`], and by a daily
 //! [`reconciliation`]. The [`pacer`] divides a provider's [`limits`] among the events on sale.
 
+mod granted_rate;
 pub(crate) mod limits;
 pub(crate) mod open_payments;
 pub(crate) mod pacer;

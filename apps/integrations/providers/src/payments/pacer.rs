@@ -1,12 +1,13 @@
 //! Sets the pace of the events that this node leads, once a second.
 //!
 //! A node with a waiting room or a queue reads the demand of all partitions, computes the [shares](super::shares), and commits those of its own
-//! events. All nodes compute the same shares from the same state, so they need no coordinator, and a new leader needs no handover.
-//! A partition that does not respond counts as idle.
+//! events. All nodes compute the same shares from the same state, so they need no coordinator. A new leader starts its
+//! measurements anew. A partition that does not respond counts as idle.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use app_rules::domains::{self, DomainQuery};
@@ -21,9 +22,10 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::granted_rate::{GrantedRate, Round};
 use super::open_payments::now;
 use super::providers::{ConfiguredProvider, Providers};
-use super::shares::{Shares, is_outdated};
+use super::shares::{Overbooking, Shares, is_outdated};
 
 /// The name of a node's list of [`LongQueue`] in its status.
 pub const ATTACHED_CHECKOUT_QUEUES: &str = "checkout_queues";
@@ -57,6 +59,7 @@ pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers, job: &
             serde_json::to_value(&*long_queues.lock()).unwrap_or_default()
         });
     }
+    let mut pacer = Pacer::default();
     loop {
         tokio::time::sleep(INTERVAL).await;
         if client.feature_level() < LEVEL_CHECKOUT_QUEUE {
@@ -75,7 +78,8 @@ pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers, job: &
             true => other_demand(client, &own).await,
             false => Vec::new(),
         };
-        let commands = plan(providers, &own, &others)
+        let commands = pacer
+            .plan(providers, &own, &others)
             .into_iter()
             .take(COMMANDS_MAX);
         let results = join_all(commands.map(|command| commit(client, command))).await;
@@ -130,41 +134,73 @@ fn provider_of<'a>(providers: &'a Providers, event: &PageDemand) -> Option<&'a C
         .filter(|_| !event.needs_no_pages)
 }
 
-/// Limits this node to the pages that other nodes leave, and returns the paces that have changed.
-fn plan(providers: &Providers, own: &[PageDemand], others: &[PageDemand]) -> Vec<SetPace> {
-    let mut commands = Vec::new();
-    let mut set = |event: &PageDemand, pace| {
-        let event_id = event.event_id;
-        commands.push(SetPace { event_id, pace });
-    };
-    for entry in &providers.all {
-        let Some(budget) = entry.provider.budget() else {
-            continue;
-        };
-        let pays_here = |event: &&PageDemand| {
-            provider_of(providers, event).is_some_and(|found| found.name == entry.name)
-        };
-        let capacity = budget.limits().pages_per_minute();
-        let shares = Shares::new(capacity, own.iter().chain(others).filter(pays_here));
-        let used = others
-            .iter()
-            .filter(pays_here)
-            .map(|event| shares.used_by(event));
-        budget.set_page_share((1.0 - used.sum::<f64>() / capacity).max(0.0));
-        let is_down = entry.page_failures.is_down(Instant::now());
-        for event in own.iter().filter(pays_here) {
-            let pace = shares.pace(event, budget.page_fraction(), is_down);
-            if needs_pace(event) && is_outdated(event, pace) {
-                set(event, Some(pace));
+/// The measurements that a node carries from round to round.
+#[derive(Debug, Default)]
+struct Pacer {
+    /// By the provider's name.
+    granted: BTreeMap<&'static str, GrantedRate>,
+    /// Only for the events of the last round.
+    overbooking: BTreeMap<EventId, Overbooking>,
+}
+
+impl Pacer {
+    /// Limits this node to the pages that other nodes leave, and divides those that it really gets among its own events. Returns
+    /// the paces that have changed.
+    fn plan(
+        &mut self,
+        providers: &Providers,
+        own: &[PageDemand],
+        others: &[PageDemand],
+    ) -> Vec<SetPace> {
+        let (earlier, ended_at) = (std::mem::take(&mut self.overbooking), Instant::now());
+        let mut commands = Vec::new();
+        for entry in &providers.all {
+            let Some(budget) = entry.provider.budget() else {
+                continue;
+            };
+            let pays_here = |event: &&PageDemand| {
+                provider_of(providers, event).is_some_and(|found| found.name == entry.name)
+            };
+            let capacity = budget.limits().pages_per_minute();
+            let of_grid = Shares::new(capacity, own.iter().chain(others).filter(pays_here));
+            let allowed_per_minute = of_grid.left_by(others.iter().filter(pays_here));
+            budget.limit_pages(allowed_per_minute);
+
+            let granted = self.granted.entry(entry.name).or_insert(GrantedRate::FULL);
+            granted.record(Round {
+                ended_at,
+                pages_opened: entry.pages_opened.swap(0, Ordering::Relaxed),
+                allowed_per_minute,
+                has_queue: budget.has_waiting_pages(),
+            });
+            let is_down = entry.page_failures.is_down(ended_at) || granted.is_stalled(ended_at);
+            let of_node = Shares::new(
+                allowed_per_minute * granted.fraction,
+                own.iter().filter(pays_here),
+            );
+            for event in own.iter().filter(pays_here) {
+                let event_id = event.event_id;
+                let mut overbooking = earlier.get(&event_id).copied().unwrap_or(Overbooking::NONE);
+                let pace = of_node.pace(event, &mut overbooking, is_down);
+                self.overbooking.insert(event_id, overbooking);
+                if needs_pace(event) && is_outdated(event, pace) {
+                    commands.push(SetPace {
+                        event_id,
+                        pace: Some(pace),
+                    });
+                }
             }
         }
-    }
-    for event in own {
-        if event.pace.is_some() && provider_of(providers, event).is_none() {
-            set(event, None);
+        for event in own {
+            if event.pace.is_some() && provider_of(providers, event).is_none() {
+                commands.push(SetPace {
+                    event_id: event.event_id,
+                    pace: None,
+                });
+            }
         }
+        commands
     }
-    commands
 }
 
 async fn commit(client: &GridClient<Unit>, set: SetPace) -> Result<(), String> {
@@ -228,17 +264,21 @@ mod tests {
             needs_no_pages: false,
             pace: None,
         };
-        assert_eq!(plan(&providers, &[quiet], &[]), []);
+        let mut pacer = Pacer::default();
+        assert_eq!(pacer.plan(&providers, &[quiet], &[]), []);
         let mut busy = PageDemand {
             waiting: 500,
             ..quiet
         };
-        busy.pace = plan(&providers, &[busy], &[busy])[0].pace;
+        busy.pace = pacer.plan(&providers, &[busy], &[busy])[0].pace;
         let reported = long_queue(&busy).expect("long");
         assert_eq!((reported.pages_per_minute, reported.wait_s), (300, 100));
-        assert_eq!(plan(&providers, &[busy], &[busy]), []);
-        assert_eq!(plan(&Providers::default(), &[busy], &[])[0].pace, None);
+        assert_eq!(pacer.plan(&providers, &[busy], &[busy]), []);
+        assert_eq!(
+            pacer.plan(&Providers::default(), &[busy], &[])[0].pace,
+            None
+        );
         busy.needs_no_pages = true;
-        assert_eq!(plan(&providers, &[busy], &[])[0].pace, None);
+        assert_eq!(pacer.plan(&providers, &[busy], &[])[0].pace, None);
     }
 }

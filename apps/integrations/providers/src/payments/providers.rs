@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
 use std::time::{Duration, Instant};
 
 use app_rules::payments::payment::{Item, ProviderRefundState, TaskResult};
@@ -220,6 +221,8 @@ pub(crate) struct ConfiguredProvider {
     pub(crate) outages: Arc<Outages>,
     pub(crate) lookups: Arc<LookupCache>,
     pub(crate) page_failures: Arc<PageFailures>,
+    /// Since the pacer's last round.
+    pub(crate) pages_opened: Arc<AtomicU32>,
     pub(crate) polls: Arc<PollSchedule>,
 }
 
@@ -233,6 +236,7 @@ impl ConfiguredProvider {
             outages: Arc::default(),
             lookups: Arc::default(),
             page_failures: Arc::default(),
+            pages_opened: Arc::default(),
             polls: Arc::default(),
         }
     }
@@ -370,6 +374,13 @@ impl Providers {
     /// Replaces the providers' default limits with those that are set.
     #[must_use]
     pub fn with_limits(mut self, settings: &LimitSettings) -> Self {
+        for name in settings.providers() {
+            if self.all.iter().all(|entry| entry.display_name() != name) {
+                tracing::warn!(
+                    "the setting payments.limits.{name} has no effect: configure that provider, or remove the setting"
+                );
+            }
+        }
         for entry in &mut self.all {
             let (set, service) = match &mut entry.provider {
                 Provider::Plain(api) => (settings.provider, &mut api.service),

@@ -1,5 +1,6 @@
 //! Runs each kind of payment job against a provider, and maps the provider's responses to the job's outcome.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use app_rules::payments::payment::{
@@ -403,6 +404,16 @@ impl Providers {
         Some((buyer?, address_use))
     }
 
+    /// Whether a task must reach its provider even if its order has ended. The plain protocol promises to repeat a request until it
+    /// is answered: an attempt whose response was lost, also a former leader's, may have started a payment that needs no page.
+    pub(crate) fn must_send(&self, task: &Task) -> bool {
+        let Task::Open { money, .. } = task else {
+            return false;
+        };
+        self.for_currency(money.currency)
+            .is_some_and(|entry| matches!(entry.provider, Provider::Plain(_)))
+    }
+
     /// Books the next poll of a single payment, and returns its least delay.
     pub(crate) fn book_poll(&self, task: &Task) -> Option<Duration> {
         let (entry, _) = self.provider_of(task).ok()?;
@@ -464,6 +475,9 @@ impl Providers {
         if matches!(task, Task::Open { .. }) && done != Err(RequestError::Busy) {
             let has_failed = matches!(done, Err(RequestError::Retryable(_)));
             entry.page_failures.record(has_failed, Instant::now());
+            entry
+                .pages_opened
+                .fetch_add(u32::from(done.is_ok()), Ordering::Relaxed);
         }
         match done {
             Ok(Some(result)) => Attempt::Done(result),

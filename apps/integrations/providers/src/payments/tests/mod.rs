@@ -320,6 +320,16 @@ async fn a_request_that_is_no_longer_wanted_is_not_sent() {
 }
 
 #[tokio::test]
+async fn only_the_plain_protocol_gets_requests_for_the_pages_of_ended_orders() {
+    let fixture = Fixture::with(None, |settings| settings.provider_url = Some(String::new())).await;
+    let tasks = [open("USD"), open("EUR"), open("RUB"), look("p-1")];
+    assert_eq!(
+        tasks.map(|task| fixture.providers.must_send(&task)),
+        [true, false, false, false]
+    );
+}
+
+#[tokio::test]
 async fn pages_have_a_queue_per_provider_and_an_outage_slows_only_that_queue() {
     use outbox::JobRunner as _;
 
