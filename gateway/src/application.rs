@@ -8,7 +8,7 @@ use std::time::Instant;
 use axum::Router;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use grid::Read;
+use grid::{CommandClass, Read};
 use grid_config::GatewaySettings;
 use grid_core::{Cursor, PartitionId};
 use processing_unit::{AnyChange, UserId};
@@ -89,6 +89,11 @@ pub trait ApiApplication: Debug + Send + Sync {
     /// What a request to this route counts against the rate limits.
     fn route_cost(&self, _path: &str) -> Cost {
         Cost::One
+    }
+
+    /// The priority under overload of a route that is not a call.
+    fn route_class(&self, _path: &str) -> CommandClass {
+        CommandClass::New
     }
 
     /// Whether the route's handler checks the `Authorization` header itself.

@@ -12,6 +12,7 @@ use grid::jobs::JobSpec;
 use grid::{GridClient, RoutingClient};
 use grid_config::GatewaySettings;
 use processing_unit::Platform;
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 use crate::admin::extension::ConsoleBackend;
@@ -25,7 +26,7 @@ use crate::auth::tokens::{jwks, signatures};
 use crate::body_budget::BodyBudget;
 use crate::connection::accept::Listener;
 use crate::connection::tls::{TlsOptions, TlsTerminator};
-use crate::connection::{Admission, Connections, Readiness, prober};
+use crate::connection::{Admission, Connections, Overload, Readiness, prober};
 use crate::edge::Edge;
 use crate::error::GatewayError;
 use crate::grid::{CommandKeys, Grid};
@@ -58,6 +59,7 @@ static ISOLATION: JobSpec = JobSpec::internal(
     "sends clients away when the gateway is cut off",
 );
 static LOAD: JobSpec = JobSpec::internal("client_load", "measures the gateway's load");
+static RUN_QUEUES: JobSpec = JobSpec::internal("run_queues", "schedules client connections");
 static READINESS: JobSpec = JobSpec::internal("readiness", "probes the partitions for /ready");
 
 /// Whether a gateway is embedded in a node or standalone.
@@ -186,6 +188,7 @@ impl Gateway {
             metrics_text: MetricsText::default(),
             connections: Connections::default(),
             admission: Admission::new(settings.work_max, settings.work_bytes_max),
+            overload: Overload::new(Handle::current().metrics().num_workers()),
             body_budget: BodyBudget::new(settings.body_memory_bytes_max),
             quotas: Quotas::new(seed),
             readiness: Readiness::default(),
@@ -351,6 +354,10 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
     let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&READINESS, |_| async move {
         prober::keep_probing(&task_shared).await;
+    }));
+    let task_shared = Arc::clone(shared);
+    tasks.start(jobs.run(&RUN_QUEUES, |_| async move {
+        task_shared.overload.drive().await;
     }));
     shared.app.start(shared);
 }

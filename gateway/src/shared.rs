@@ -15,7 +15,7 @@ use crate::application::ApiApplication;
 use crate::auth::Identity;
 use crate::body_budget::BodyBudget;
 use crate::calls::CallTable;
-use crate::connection::{Admission, Connections, Readiness};
+use crate::connection::{Admission, Connections, Overload, Readiness};
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -48,6 +48,7 @@ pub struct Shared {
     pub edge: Arc<Edge>,
     /// The gateway-wide limit on work in flight.
     pub(crate) admission: Arc<Admission>,
+    pub(crate) overload: Overload,
     pub body_budget: BodyBudget,
     pub(crate) quotas: Quotas,
     pub(crate) connections: Connections,

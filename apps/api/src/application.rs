@@ -24,7 +24,7 @@ use gateway::grid::Grid;
 use gateway::quotas::Class;
 use gateway::topics::source::TopicSource;
 use gateway::{AdminRoutes, ErrorCode, Failure, GatewayError, Pending, Shared};
-use grid::Read;
+use grid::{CommandClass, Read};
 use grid_core::{Cursor, PartitionId};
 use processing_unit::AnyChange;
 use uuid::Uuid;
@@ -36,6 +36,7 @@ use crate::admin::admin_routes;
 use crate::admin::history::{concerns, position_of};
 use crate::calls::CALLS;
 use crate::pages::Pages;
+use crate::payments::webhooks::is_provider_webhook;
 use crate::quotas::caller_status::{class_of, status_of};
 use crate::routes::{ROUTE_RULES, client_routes, route_cost};
 use crate::state::AppState;
@@ -114,6 +115,13 @@ impl ApiApplication for Apps {
 
     fn route_cost(&self, path: &str) -> Cost {
         route_cost(path)
+    }
+
+    fn route_class(&self, path: &str) -> CommandClass {
+        match is_provider_webhook(path) {
+            true => CommandClass::Draining,
+            false => CommandClass::New,
+        }
     }
 
     /// Apple Wallet sends the token of its pass.

@@ -1,9 +1,12 @@
 //! Accepts client connections: the listener, TLS if a certificate is configured, and HTTP until a WebSocket upgrade.
 
+use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -18,8 +21,10 @@ use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
+use tokio_rustls::server::TlsStream;
 
 use super::http::{problem, router};
+use super::overload::{FirstRequest, Overload};
 use super::tls::{self, TlsTerminator};
 use super::upgrade::ConnectionPermit;
 use crate::auth::PeerAddress;
@@ -45,6 +50,8 @@ const ACCEPT_RETRY_MS: u64 = 50;
 /// The connections that may wait for `accept`; the kernel lowers it to `net.core.somaxconn`. Further clients try again after a second
 /// or more. The standard library's 128 overflow during one short stall when an on-sale opens.
 const ACCEPT_BACKLOG_MAX: i32 = 32_767;
+/// How long a new connection may take to show that it is a probe. After that it queues like any other.
+const PROBE_WAIT: Duration = Duration::from_millis(100);
 
 /// A listener for client connections.
 #[derive(Debug)]
@@ -133,8 +140,7 @@ impl Listener {
             let tasks = shared.tasks.clone();
             match self.encryption.clone() {
                 None => tasks.spawn(async move {
-                    let handshake = shared.edge.handshakes.begin();
-                    serve(&shared, router, stream, handshake, (permit, peer)).await;
+                    serve_plain(&shared, router, stream, (permit, peer)).await;
                 }),
                 Some(encryption) => tasks.spawn(async move {
                     serve_tls(&shared, router, stream, &encryption, (permit, peer)).await;
@@ -165,6 +171,59 @@ fn rejection_response(failure: &Failure) -> String {
     )
 }
 
+/// Serves a connection without TLS. A probe skips the queue, for one request.
+async fn serve_plain(
+    shared: &Shared,
+    router: Router,
+    stream: TcpStream,
+    permits: (ConnectionPermit, Peer),
+) {
+    let handshake = shared.edge.handshakes.begin();
+    let queue = &shared.overload.connections;
+    let skips_queue = !queue.standing_delay().is_zero()
+        && tokio::time::timeout(PROBE_WAIT, is_probe(&stream))
+            .await
+            .unwrap_or(false);
+    let reuse = match skips_queue {
+        true => Reuse::Close,
+        false => Reuse::KeepAlive,
+    };
+    let serving = pin!(serve(shared, router, stream, handshake, permits, reuse));
+    match skips_queue {
+        true => serving.await,
+        false => queue.run(serving).await,
+    }
+}
+
+/// Waits for the first bytes, and leaves them in the socket.
+async fn is_probe(stream: &TcpStream) -> bool {
+    let mut start = [0_u8; 16];
+    // Serving the connection meets the same failure.
+    let length = stream.peek(&mut start).await.unwrap_or(0);
+    let mut words = start[..length].split(|byte| matches!(*byte, b' ' | b'?'));
+    matches!(words.nth(1), Some(b"/health" | b"/ready"))
+}
+
+/// Performs a TLS handshake. Only its first step waits among the handshakes, so one that has begun goes before new ones.
+async fn accept_tls(
+    overload: &Overload,
+    encryption: &TlsTerminator,
+    stream: TcpStream,
+) -> io::Result<TlsStream<TcpStream>> {
+    let mut accepting = pin!(encryption.accept(stream));
+    let first_step = poll_fn(|cx| {
+        Poll::Ready(match overload.admit_handshake() {
+            true => accepting.as_mut().poll(cx),
+            false => Poll::Ready(Err(io::Error::other("the gateway is overloaded"))),
+        })
+    });
+    let progress = overload.handshakes.run(first_step).await;
+    match progress {
+        Poll::Ready(result) => result,
+        Poll::Pending => overload.connections.run(accepting).await,
+    }
+}
+
 /// Performs the TLS handshake, then serves the connection.
 async fn serve_tls(
     shared: &Shared,
@@ -181,7 +240,9 @@ async fn serve_tls(
             refuse(stream, &failure).await;
             return Ok(None);
         }
-        encryption.accept(stream).await.map(Some)
+        // Boxed, so that the connection's task does not keep this memory after the handshake.
+        let accepting = Box::pin(accept_tls(&shared.overload, encryption, stream));
+        accepting.await.map(Some)
     };
     let accepted = tokio::select! {
         accepted = tokio::time::timeout(timeout, accepting) => accepted,
@@ -190,7 +251,9 @@ async fn serve_tls(
     };
     let failed = match accepted {
         Ok(Ok(Some(stream))) => {
-            return serve(shared, router, stream, handshake, permits).await;
+            let reuse = Reuse::KeepAlive;
+            let serving = pin!(serve(shared, router, stream, handshake, permits, reuse));
+            return shared.overload.connections.run(serving).await;
         }
         Ok(Ok(None)) => "the client sent plain text".to_owned(),
         Ok(Err(error)) => error.to_string(),
@@ -200,6 +263,13 @@ async fn serve_tls(
     tracing::debug!(error = failed, "a TLS handshake failed");
 }
 
+/// What becomes of a connection after its first response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reuse {
+    KeepAlive,
+    Close,
+}
+
 /// Serves a connection's HTTP requests until it closes or is upgraded.
 async fn serve<I>(
     shared: &Shared,
@@ -207,6 +277,7 @@ async fn serve<I>(
     stream: I,
     handshake: Handshake,
     (permit, peer): (ConnectionPermit, Peer),
+    reuse: Reuse,
 ) where
     I: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
@@ -222,10 +293,11 @@ async fn serve<I>(
     let has_request = AtomicBool::new(false);
     let exchanges = Exchanges::of(&peer);
     let service = service_fn(|request: hyper::Request<Incoming>| {
+        let mut request = request.map(Body::new);
         if !has_request.swap(true, Ordering::Relaxed) {
             handshake.finish();
+            request.extensions_mut().insert(FirstRequest);
         }
-        let mut request = request.map(Body::new);
         request.extensions_mut().insert(permit.clone());
         request.extensions_mut().insert(PeerAddress(peer.address));
         request.extensions_mut().insert(peer.clone());
@@ -248,11 +320,12 @@ async fn serve<I>(
         .timer(TokioTimer::new())
         // This timer starts at the previous response, so it is also the keep-alive timeout.
         .header_read_timeout(Duration::from_millis(keep_alive_ms.max(header_timeout_ms)))
+        .keep_alive(reuse == Reuse::KeepAlive)
         .max_headers(HEADERS_MAX)
         .max_buf_size(HTTP_BUFFER_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades();
-    let mut connection = std::pin::pin!(connection);
+    let mut connection = pin!(connection);
     let first_request_timeout = async {
         tokio::time::sleep(Duration::from_millis(header_timeout_ms)).await;
         if has_request.load(Ordering::Relaxed) {
@@ -283,6 +356,25 @@ async fn serve<I>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn only_probes_are_recognised_by_their_first_bytes() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
+        let address = listener.local_addr().expect("an address");
+        for (line, expected) in [
+            ("HEAD /health HTTP/1.1", true),
+            ("GET /ready?replicas HTTP/1.1", true),
+            ("GET /ready-made HTTP/1.1", false),
+            ("GET /v1/events HTTP/1.1", false),
+            ("", false),
+        ] {
+            let mut client = TcpStream::connect(address).await.expect("connected");
+            client.write_all(line.as_bytes()).await.expect("sent");
+            client.shutdown().await.expect("closed");
+            let (stream, _) = listener.accept().await.expect("accepted");
+            assert_eq!(is_probe(&stream).await, expected, "{line}");
+        }
+    }
 
     #[test]
     fn the_response_to_too_many_connections_is_well_formed() {

@@ -1,4 +1,4 @@
-//! Admission control: limits a gateway's in-flight requests by count and by total body size.
+//! Limits a gateway's in-flight requests by count and by total body size. [`super::overload`] limits their delay.
 //!
 //! The queues behind a gateway are bounded too, but each queued request also holds memory here: the message, its parsed form and
 //! the reply buffer. So the gateway rejects requests over the limit with `overloaded`. Part of the capacity is reserved for

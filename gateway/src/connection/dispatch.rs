@@ -15,6 +15,7 @@ use processing_unit::units::{self, Address};
 use serde::Serialize;
 use serde_json::json;
 
+use super::overload::Priority;
 use super::session::Session;
 use super::watches::TAKES_PER_CONNECTION_MAX;
 use super::work;
@@ -63,6 +64,22 @@ fn possible_topics(ungrouped: Option<&Address>) -> Vec<Topic> {
         ]
     });
     both.unwrap_or_default()
+}
+
+fn priority_of(request: &Request<'_>) -> Priority {
+    match request {
+        Request::Call(call_message) => Priority::of(call_message.call.class),
+        // The own topic reports a payment's result. A resume is cheaper than the snapshot that a late client would need.
+        Request::Subscribe { topic, from, .. } if topic.is_own() || from.is_some() => {
+            Priority::Finishing
+        }
+        Request::Subscribe { .. } | Request::Watch(_) => Priority::Connected,
+        // Each command of a batch has its own priority.
+        Request::Unsubscribe { .. }
+        | Request::Ping
+        | Request::Authenticate { .. }
+        | Request::Batch(_) => Priority::Finishing,
+    }
 }
 
 impl Session {
@@ -197,8 +214,12 @@ impl Session {
         self.reject(work::kind_of(&envelope.request), envelope.id, failure);
     }
 
-    /// Checks the rate limits of the IP address and the user, and authorises the request.
+    /// Checks the queueing delay and the rate limits of the IP address and the user, and authorises the request.
     fn admit_request(&self, request: &Request<'_>) -> Result<(), Failure> {
+        let priority = priority_of(request);
+        self.shared
+            .overload
+            .admit(priority, &self.shared.edge.rng)?;
         let (action, call_message) = match request {
             Request::Call(call_message) => (call_message.call.action, Some(call_message)),
             Request::Subscribe { topic, .. }

@@ -246,8 +246,8 @@ impl Session {
             }
             progressed |= self.take_events();
             // A log entry completes many requests at once. All of their replies are built before the first is written, because each
-            // write evicts this code from the processor's caches.
-            if has_reply && !is_resumed {
+            // write evicts this code from the processor's caches. Behind a queue, that would cost the reply a second wait.
+            if has_reply && !is_resumed && !self.shared.overload.connections.has_waiters() {
                 self.has_yielded = true;
                 cx.waker().wake_by_ref();
                 return Poll::Pending;

@@ -1,5 +1,6 @@
 //! The upgrade of an HTTP request to a WebSocket.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -15,6 +16,7 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::http::Problem;
 use super::http::problem::problem;
+use super::overload::Priority;
 use super::session;
 use super::transport::Transport;
 use crate::auth::PeerAddress;
@@ -38,6 +40,13 @@ pub(crate) async fn upgrade(
     let peer = request.extensions().get::<PeerAddress>().copied();
     let address = shared.identity.address_of(peer, request.headers());
     let query = request.uri().query();
+    let mut parameters = query.unwrap_or_default().split('&');
+    // A ticket's holder was admitted a moment ago, and would need a new ticket and a new handshake after a rejection.
+    let priority = match parameters.any(|one| one.starts_with("ticket=")) {
+        true => Priority::Connected,
+        false => Priority::NewConnection,
+    };
+    shared.overload.admit(priority, &shared.edge.rng)?;
     let identifying = shared
         .identity
         .authenticate_upgrade(request.headers(), query, address);
@@ -62,7 +71,13 @@ pub(crate) async fn upgrade(
             tracing::error!("an upgraded connection has an unexpected socket type");
             return;
         };
-        session::run(shared, transport, read, (caller, quota)).await;
+        let serving = pin!(session::run(
+            Arc::clone(&shared),
+            transport,
+            read,
+            (caller, quota)
+        ));
+        shared.overload.connections.run(serving).await;
     });
     let protocol = offers_subprotocol.then_some([(header::SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL)]);
     Ok((protocol, switching_protocols(&accept)).into_response())

@@ -37,6 +37,10 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/v1/payment-news/{provider}", post(receive))
 }
 
+pub(crate) fn is_provider_webhook(path: &str) -> bool {
+    path.starts_with("/v1/payment-webhooks/") || path.starts_with("/v1/payment-news/")
+}
+
 async fn receive(
     State(shared): State<Arc<Shared>>,
     Path(provider): Path<String>,
@@ -108,7 +112,7 @@ async fn refresh(grid: &AppGrid, (entity, payment_id): (Uuid, Uuid), reported: R
         let Ok(key) = grid.command_key(UserId(Uuid::nil()), None) else {
             return false;
         };
-        let operation = Operation::create(grid, key, "payment_news", entity, "");
+        let operation = Operation::create(grid, key, "payment_news", entity, "").draining();
         let reply = grid.execute(operation, command);
         match reply
             .await

@@ -19,6 +19,7 @@ use crate::auth::PeerAddress;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::Call;
 use crate::connection::admission::WorkPermit;
+use crate::connection::overload::{FirstRequest, Priority};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::observe::tracer::RequestSpan;
@@ -158,8 +159,8 @@ fn is_client_api(path: &str) -> bool {
     path.starts_with("/v1/")
 }
 
-/// Admits a request by its announced length. Routes outside the client API are exempt, so that the grid can still be monitored
-/// under overload.
+/// Admits a request by the queueing delay and its announced length. Routes outside the client API are exempt, so that the grid
+/// can still be monitored under overload.
 fn admit(
     shared: &Shared,
     call: Option<&Call>,
@@ -169,7 +170,10 @@ fn admit(
     if !is_client_api(path) {
         return Ok(None);
     }
-    let class = call.map_or(CommandClass::New, |call| call.class);
+    let class = call.map_or_else(|| shared.app.route_class(path), |call| call.class);
+    let is_first = request.extensions().get::<FirstRequest>().is_some();
+    let priority = priority_of(path, class, is_first);
+    shared.overload.admit(priority, &shared.edge.rng)?;
     let announced = request
         .headers()
         .get(header::CONTENT_LENGTH)
@@ -185,9 +189,32 @@ fn admit(
     shared.admission.admit(class, bytes).map(Some)
 }
 
+fn priority_of(path: &str, class: CommandClass, is_first: bool) -> Priority {
+    match Priority::of(class) {
+        // Every page needs the description of the login, which is as cheap as a rejection. A logout finishes a session.
+        _ if matches!(path, "/v1/login" | "/v1/logout") => Priority::Finishing,
+        Priority::Connected if is_first => Priority::NewConnection,
+        priority => priority,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_connection_lowers_only_the_priority_of_new_work() {
+        let both =
+            |path: &str, class| [false, true].map(|is_first| priority_of(path, class, is_first));
+        let lowered = [Priority::Connected, Priority::NewConnection];
+        assert_eq!(both("/v1/events", CommandClass::New), lowered);
+        let finishing = [Priority::Finishing; 2];
+        assert_eq!(
+            both("/v1/orders/refresh", CommandClass::Draining),
+            finishing
+        );
+        assert_eq!(both("/v1/login", CommandClass::New), finishing);
+    }
 
     #[test]
     fn only_a_take_that_asks_to_wait_is_not_timed() {
