@@ -1,10 +1,10 @@
-//! The async runtime, and the task that samples its utilisation.
+//! The async runtimes, and the task that samples the main one's utilisation.
 
 use std::io;
 use std::time::Duration;
 
 use grid::jobs::{Job, JobSpec, Jobs};
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::{Builder, Handle, Runtime};
 
 use super::heap_pages::{HeapPages, SAMPLE_INTERVAL, allow_huge_pages};
 
@@ -27,6 +27,19 @@ async fn sample_utilisation(job: Job) {
         job.succeeded();
         tokio::time::sleep(SAMPLE_INTERVAL).await;
     }
+}
+
+/// Starts a thread for outbox jobs. Thousands can be due at once, and consensus must not queue behind them or their TLS handshakes.
+///
+/// It runs until the process exits, because a draining gateway may still use pooled connections that a job has opened.
+pub(crate) fn start_outbox_thread() -> io::Result<&'static Handle> {
+    let runtime = Builder::new_multi_thread()
+        .worker_threads(1)
+        .thread_name("outbox")
+        .enable_all()
+        .build()?;
+    let runtime: &'static Runtime = Box::leak(Box::new(runtime));
+    Ok(runtime.handle())
 }
 
 /// Without a number of `threads`, each core gets one.

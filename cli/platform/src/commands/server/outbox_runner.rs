@@ -1,5 +1,6 @@
 //! Runs a node's outbox jobs, and reports their progress to the gateway, the node's status and the metrics.
 
+use anyhow::Context as _;
 use cli_shared::data_dir::SECRET_BYTES;
 use gateway::{Gateway, JobProgress, JobProgressSource};
 use grid::GridClient;
@@ -10,6 +11,7 @@ use processing_unit::{Platform, UnitKind};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::extension::ServerExtension;
+use crate::process::runtime::start_outbox_thread;
 use crate::status::cluster::ATTACHED_EXTERNAL_SERVICES;
 use crate::telemetry::NodeGauges;
 
@@ -29,7 +31,11 @@ pub(crate) fn start(
     let outbox = Outbox::new(kind, runner, Some(webhooks));
     let (services, progress) = (outbox.services(), outbox.progress());
     let stop = CancellationToken::new();
-    outbox.spawn(client.clone(), stop.clone());
+    let thread = start_outbox_thread().context("the outbox's thread cannot be started")?;
+    {
+        let _entered = thread.enter();
+        outbox.spawn(client.clone(), stop.clone());
+    }
     let service_status = services.clone();
     client.attach(ATTACHED_EXTERNAL_SERVICES, move || {
         serde_json::to_value(service_status.read()).unwrap_or_default()
