@@ -141,6 +141,8 @@ export interface SpacegridOptions {
   identity?: Identity;
   /** The deadline for requests that do not set their own. Defaults to 15 s. */
   deadlineMs?: number;
+  /** How much longer those requests may take, in pauses that an overloaded grid asks for. Defaults to 0. */
+  overloadWaitMs?: number;
   /** The WebSocket class. Defaults to the global one; in Node.js, the npm package uses that of `ws`. */
   WebSocket?: any;
   fetch?: typeof fetch;
@@ -168,6 +170,8 @@ export interface ClientEvents {
   /** Emitted when `isLive` changes. */
   live: { isLive: boolean };
   goodbye: { reason: string; retry_after_ms: number };
+  /** Emitted when a request uses some of `overloadWaitMs`. */
+  overloaded: { retryInMs: number };
   /** An error outside any request: a SpacegridError, an error thrown by the identity, or in Node.js the cause of a failed connection. */
   error: Error;
 }

@@ -32,7 +32,7 @@
  * @typedef {{type: string, key?: string, [field: string]: unknown}} Request
  * @typedef {{auction_id?: string, event_id?: string, topic?: string, topic_id?: string, entity?: string, compact?: boolean}} Topic by which fields messages name it
  * @typedef {{seats?: string[], quantity?: number, section?: string, pass?: string, [more: string]: unknown}} Choice
- * @typedef {{message: Request, attempt: number, until: number, retry?: number, timer?: number,
+ * @typedef {{message: Request, attempt: number, until: number, spareMs: number, retry?: number, timer?: number,
  *   doubt: Doubt, lastError: SpacegridError | null, answer: (data: any) => void, fail: (error: SpacegridError) => void}} Waiting
  */
 
@@ -523,6 +523,7 @@ export class Spacegrid {
     /** @type {Identity} */
     this.identity = options.identity ?? { headers: async () => ({}), query: async () => ({}) };
     this.deadlineMs = options.deadlineMs ?? DEADLINE_MS_DEFAULT;
+    this._overloadWaitMs = options.overloadWaitMs ?? 0;
     /** @type {typeof WebSocket} */
     this._WebSocket = options.WebSocket ?? globalThis.WebSocket;
     /** @type {typeof fetch} */
@@ -844,7 +845,8 @@ export class Spacegrid {
   }
 
   /** @param {Request} message @param {CommandOptions} [options] @returns {Promise<any>} */
-  _request(message, { deadlineMs = this.deadlineMs, signal, isQuery = !message.key } = {}) {
+  _request(message, options = {}) {
+    const { deadlineMs = this.deadlineMs, signal, isQuery = !message.key } = options;
     return new Promise((resolve, reject) => {
       const { key } = message;
       if (message.type.startsWith("unit_")) {
@@ -874,6 +876,7 @@ export class Spacegrid {
         message: { ...message, id },
         attempt: 0,
         until: performance.now() + deadlineMs,
+        spareMs: options.deadlineMs === undefined ? this._overloadWaitMs : 0,
         doubt: new Doubt(),
         lastError: null,
         answer: (data) => {
@@ -887,13 +890,32 @@ export class Spacegrid {
       };
       const giveUp = () => waiting.fail(errorOf("aborted", "the request was given up", { key }));
       signal?.addEventListener("abort", giveUp);
-      waiting.timer = setTimeout(() => {
-        waiting.fail(waiting.lastError ?? tooLate(key));
-      }, deadlineMs);
+      this._startDeadline(waiting);
       this._waiting.set(id, waiting);
       this._wake();
       this._sendAttempt(waiting);
     });
+  }
+
+  /** @param {Waiting} waiting */
+  _startDeadline(waiting) {
+    clearTimeout(waiting.timer);
+    waiting.timer = setTimeout(() => waiting.fail(waiting.lastError ?? tooLate(waiting.message.key)), waiting.until - performance.now());
+  }
+
+  /**
+   * Moves a request's deadline by the pause that an overloaded grid asks for, and returns whether it did. A command that may have
+   * run gets no more time, because a busy partition forgets its key sooner.
+   * @param {{until: number, spareMs: number, doubt: Doubt}} request @param {SpacegridError} error @param {number} retryInMs
+   */
+  _extendDeadline(request, error, retryInMs) {
+    if (error.code !== "overloaded" || request.doubt.isRaised || retryInMs >= request.spareMs) {
+      return false;
+    }
+    request.spareMs -= retryInMs;
+    request.until += retryInMs;
+    this._emit("overloaded", { retryInMs });
+    return true;
   }
 
   /** @param {Waiting} waiting */
@@ -937,6 +959,9 @@ export class Spacegrid {
     const error = errorOf(message.code, message.message, { detail: message.detail, key });
     waiting.doubt.rejected(error);
     const wait = error.retryAfterMs ?? backoffMs(waiting.attempt);
+    if (key && this._extendDeadline(waiting, error, wait)) {
+      this._startDeadline(waiting);
+    }
     if (!error.isRetryable || !key || performance.now() + wait >= waiting.until) {
       waiting.fail(error);
       return;
@@ -1120,6 +1145,7 @@ export class Spacegrid {
           // A request that was already sent may have run, so it waits for its deadline or for a valid token.
           [...this._waiting.values()].filter((waiting) => !waiting.doubt.isRaised).forEach((waiting) => waiting.fail(error));
         }
+        this._delayConnect(error);
         this._emit("error", /** @type {Error} */ (error));
         this._connectLater();
       }
@@ -1152,6 +1178,19 @@ export class Spacegrid {
         this._emit("error", event.error);
       }
     });
+  }
+
+  /** Obeys an overloaded gateway that gave no ticket, unless there is another one to try. @param {unknown} error */
+  _delayConnect(error) {
+    if (error instanceof Overloaded && error.retryAfterMs && this._urls.length === 1) {
+      const wait = error.retryAfterMs;
+      this._retryAfterMs = wait;
+      for (const waiting of this._waiting.values()) {
+        if (this._extendDeadline(waiting, error, wait)) {
+          this._startDeadline(waiting);
+        }
+      }
+    }
   }
 
   _opened() {
@@ -1328,18 +1367,19 @@ export class Spacegrid {
    * @param {unknown} body
    * @param {CommandOptions} options
    */
-  async _http(method, path, body, { key, deadlineMs = this.deadlineMs, signal, isQuery = method === "GET" } = {}) {
+  async _http(method, path, body, options = {}) {
+    const { key, deadlineMs = this.deadlineMs, signal, isQuery = method === "GET" } = options;
     if (path.startsWith("/v1/unit")) {
       checkNumbers(body);
     }
-    const until = performance.now() + deadlineMs;
     const doubt = new Doubt();
+    const request = { until: performance.now() + deadlineMs, spareMs: options.deadlineMs === undefined ? this._overloadWaitMs : 0, doubt };
     for (let attempt = 0; ; attempt += 1) {
       /** @type {SpacegridError} */
       let failure;
       const { url } = this;
       try {
-        return await this._httpOnce(method, path, body, key, until - performance.now(), doubt, signal);
+        return await this._httpOnce(method, path, body, key, request.until - performance.now(), doubt, signal);
       } catch (error) {
         failure = /** @type {SpacegridError} */ (error);
       }
@@ -1348,7 +1388,8 @@ export class Spacegrid {
       }
       const wait = failure.retryAfterMs ?? backoffMs(attempt);
       const mayRepeat = failure.isRetryable && (method === "GET" || key);
-      if (!mayRepeat || signal?.aborted || performance.now() + wait >= until) {
+      this._extendDeadline(request, failure, wait);
+      if (!mayRepeat || signal?.aborted || performance.now() + wait >= request.until) {
         throw isQuery ? failure : doubt.resolve(failure, key);
       }
       await pause(wait);

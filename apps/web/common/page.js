@@ -6,7 +6,7 @@ import { announce, at, show } from "./elements.js";
 import { startFrame } from "./frame.js";
 import { onSession } from "../accounts/identity.js";
 import { locale, t } from "./language.js";
-import { hasIncompleteList, listEvents } from "./partial.js";
+import { hasIncompleteList, listEvents, overloadEvents } from "./partial.js";
 import { startVisitor } from "../accounts/visitor.js";
 
 export { grid, watchOwn } from "./client.js";
@@ -142,9 +142,26 @@ function startBanner() {
   at("incomplete-retry").addEventListener("click", () => location.reload());
 }
 
+/** Shows a notice until a second after the last retry is due, so that it does not flicker between two rejections. */
+function startOverloadNotice() {
+  const notice = at("overload");
+  let pauses = 0;
+  overloadEvents.addEventListener("wait", (event) => {
+    pauses += 1;
+    notice.textContent ||= t("We are very busy right now. Please wait: this page retries by itself.");
+    show(notice, true);
+    const endPause = () => {
+      pauses -= 1;
+      show(notice, pauses > 0);
+    };
+    setTimeout(endPause, /** @type {CustomEvent<number>} */ (event).detail + SECOND_MS);
+  });
+}
+
 /** To be called once by each page. */
 export function startPage() {
   startBanner();
+  startOverloadNotice();
   startFrame();
   startVisitor().catch(() => {
     // Without the gateway there is no name; the banner says that there is no connection.

@@ -1,5 +1,5 @@
 /** The pages' client. It reads lists with `partial`, so that a lost partition hides only its own entries, and runs a repeated command once. */
-/** @import { RequestOptions } from "../../../client/npm/spacegrid.js" */
+/** @import { RequestOptions, SpacegridOptions } from "../../../client/npm/spacegrid.js" */
 import { sendOnce } from "./repeats.js";
 import { BadRequest, Spacegrid } from "../../../client/npm/spacegrid.js";
 
@@ -14,7 +14,19 @@ export const listEvents = new EventTarget();
 
 export const hasIncompleteList = () => incomplete.size > 0;
 
+/** How long a request waits for an overloaded grid, besides its deadline, before the user is asked to try again. */
+const OVERLOAD_WAIT_MS = 60_000;
+
+/** Dispatches `wait` when any client of the page waits for an overloaded grid. The `detail` is the pause in ms. */
+export const overloadEvents = new EventTarget();
+
 export class PageClient extends Spacegrid {
+  /** @param {SpacegridOptions} [options] */
+  constructor(options) {
+    super({ overloadWaitMs: OVERLOAD_WAIT_MS, ...options });
+    this.on("overloaded", ({ retryInMs }) => overloadEvents.dispatchEvent(Object.assign(new Event("wait"), { detail: retryInMs })));
+  }
+
   /**
    * A caller that sets `partial` itself, to either value, also deals with the result itself.
    * @override @param {string} path @param {RequestOptions} [options] @returns {Promise<any>}

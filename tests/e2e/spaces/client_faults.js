@@ -3,14 +3,17 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { WebSocket, WebSocketServer } from "ws";
-import { PageClient } from "./partial.js";
+import { overloadEvents, PageClient } from "./partial.js";
 import { Spacegrid } from "./spacegrid.js";
 import { Space } from "./spaces.js";
 
+/** The retry delay of the fault `busy`. */
+const PAUSE_MS = 30_000;
+
 /** @param {string} fault */
 const rejection = (fault) => ({
-  code: ["unknown", "cut off"].includes(fault) ? "unavailable" : fault,
-  detail: { retry_after_ms: 1, outcome: fault === "unknown" ? fault : undefined },
+  code: ["unknown", "cut off"].includes(fault) ? "unavailable" : fault === "busy" ? "overloaded" : fault,
+  detail: { retry_after_ms: fault === "busy" ? PAUSE_MS : 1, outcome: fault === "unknown" ? fault : undefined },
 });
 
 /** A gateway whose calls end in `script`, one after another, and then succeed. @param {string[]} script */
@@ -82,3 +85,23 @@ for (const expected of [["unknown", 1], ["unknown", 1], ["done", 1], ["done", 2]
 }
 page.close();
 gateway.close();
+
+// The pause is longer than the deadline, so a request fails at once unless its deadline moves. The pause itself is skipped.
+const realTimeout = setTimeout;
+globalThis.setTimeout = (run, ms, ...rest) => realTimeout(run, ms === PAUSE_MS ? 0 : ms, ...rest);
+let notices = 0;
+overloadEvents.addEventListener("wait", () => (notices += 1));
+for (const [faults, options, expected] of [
+  [["busy"], {}, ["done", 1]],
+  [["busy"], { deadlineMs: PAUSE_MS - 1 }, ["overloaded", 0]],
+  [["unknown", "busy"], {}, ["unknown", 0]],
+]) {
+  for (const [method, name] of [["call", "transfer"], ["post", "/v1/transfers"]]) {
+    const overloaded = await faulty(faults);
+    const client = new PageClient({ ...overloaded.options, url: overloaded.options.url[0], deadlineMs: PAUSE_MS - 1 });
+    notices = 0;
+    assert.deepEqual([method, faults, await outcomeOf(client[method](name, {}, options)), notices], [method, faults, ...expected]);
+    client.close();
+    overloaded.close();
+  }
+}
