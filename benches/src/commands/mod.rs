@@ -3,6 +3,7 @@
 mod accounts;
 mod closing;
 mod common;
+mod crowd;
 mod desk;
 mod edits;
 mod elastic;
@@ -13,6 +14,8 @@ mod pump_loads;
 mod rush;
 mod sales;
 mod scenarios;
+mod settlement;
+mod surge;
 mod transfers;
 mod units;
 mod watch;
@@ -39,6 +42,7 @@ use crate::view::NodeId;
 use accounts::AccountsArgs;
 use closing::ClosingArgs;
 use common::{CommonArgs, chosen_event, positive_duration};
+use crowd::CrowdArgs;
 use desk::DeskArgs;
 use edits::EditsArgs;
 use elastic::ElasticArgs;
@@ -49,6 +53,7 @@ use pump_loads::{DatabaseAwayArgs, PumpFaultsArgs, PumpLagArgs};
 use rush::RushArgs;
 use sales::SalesArgs;
 use scenarios::{FaultsArgs, RecoveryArgs, RestartArgs, ScaleArgs, SnapshotArgs};
+use surge::SurgeArgs;
 use transfers::TransfersArgs;
 use units::UnitsArgs;
 use watch::{BareWriterArgs, StormArgs, WatchArgs, WatchSaleArgs, WatchersArgs};
@@ -92,6 +97,11 @@ pub(crate) enum LoadCommand {
     /// Sell seats through a payment provider with declines, late payments, duplicate webhooks and outages. Checks that
     /// the provider, the grid and SQL agree to the cent (needs the sandbox of `grid up --demo`)
     Payments(PaymentsArgs),
+    /// Sell an event to guests who make the requests of the web pages, from the waiting room to the tickets. Checks that
+    /// all who paid have tickets, and that the provider, the grid and SQL agree
+    Crowd(CrowdArgs),
+    /// Let many HTTP clients want more holds than the grid can serve. Measures successes, rejections and the recovery
+    Surge(SurgeArgs),
     /// Sell seats while repeatedly killing the busiest partition's leader (kill -9). Measures the downtime and checks
     /// that nothing is lost
     Faults(FaultsArgs),
@@ -237,7 +247,7 @@ impl LoadCommand {
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Edits(_) | Self::Visitors(_) | Self::Units(_) | Self::Live(_) => 1,
             Self::Elastic(_) | Self::Sales(_) | Self::Ycsb(_) | Self::Payers => 1,
-            Self::DrillClient(_) => 1,
+            Self::DrillClient(_) | Self::Crowd(_) | Self::Surge(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -282,6 +292,8 @@ async fn dispatch(context: &Context, command: LoadCommand) -> anyhow::Result<()>
         LoadCommand::Accounts(args) => accounts::run(context, args).await,
         LoadCommand::Transfers(args) => transfers::run(context, args).await,
         LoadCommand::Payments(args) => payments::run(context, args).await,
+        LoadCommand::Crowd(args) => Box::pin(crowd::run(context, args)).await,
+        LoadCommand::Surge(args) => Box::pin(surge::run(context, args)).await,
         LoadCommand::Desk(args) => desk::run(context, args).await,
         LoadCommand::Closing(args) => closing::run(context, args).await,
         LoadCommand::Live(args) => live::run(context, args).await,
@@ -300,7 +312,7 @@ async fn dispatch(context: &Context, command: LoadCommand) -> anyhow::Result<()>
         LoadCommand::Edits(args) => edits::run(context, args).await,
         LoadCommand::Visitors(args) => visitors::run(args).await,
         LoadCommand::DrillClient(args) => drill_client::run(args).await,
-        LoadCommand::Payers => crate::payments::run_payers().await,
+        LoadCommand::Payers => crate::payments::crowd::run_payers().await,
         LoadCommand::Watchers(args) => watch::watchers(args).await,
         LoadCommand::BareWriter(args) => watch::bare_writer(args),
     }

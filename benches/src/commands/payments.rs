@@ -12,18 +12,20 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::common::{CommonArgs, chosen_event};
+use super::settlement::PAYING_S;
 use crate::cluster::scenario::{Phase, phases_text};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::fault::KillRecord;
 use crate::harness::report::Run;
-use crate::payments::{ActionCounts, PaymentBurstReport, Provider, Reconciliation};
+use crate::payments::crowd::CrowdReport;
+use crate::payments::{ActionCounts, Provider, Reconciliation};
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::EventView;
-use steps::{HOLD_S, LATE_S, PAYING_S, PaymentsRun};
+use steps::{HOLD_S, LATE_S, PaymentsRun};
 
-fn percent() -> RangedI64ValueParser<u8> {
+pub(super) fn percent() -> RangedI64ValueParser<u8> {
     clap::value_parser!(u8).range(0..=100)
 }
 
@@ -130,7 +132,7 @@ enum Switch {
 struct PaymentsReport {
     ok: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    at_once: Option<PaymentBurstReport>,
+    at_once: Option<CrowdReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sale: Option<Run>,
     killed: Vec<KillRecord>,

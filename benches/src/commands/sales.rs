@@ -32,6 +32,9 @@ pub(crate) struct SalesArgs {
     /// Number of further users who only watch the seat maps, spread over the events
     #[arg(long, value_name = "N", default_value_t = 0)]
     watchers: u16,
+    /// Subscribe to seat maps in the compact form, as the event's page does
+    #[arg(long)]
+    compact: bool,
     /// Percentage of holds that are paid; the others are released
     #[arg(long, value_name = "PERCENT", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=100))]
     paying: u64,
@@ -88,6 +91,7 @@ pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<(
             is_successive: args.successive,
         },
         watchers: args.watchers.into(),
+        has_compact_maps: args.compact,
         measures_map_age: args.seat_map_age,
         samples_sql_lag: args.sql_lag,
         gives_up: args.give_up,

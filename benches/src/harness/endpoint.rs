@@ -23,6 +23,8 @@ use crate::tls;
 /// do to a real crowd.
 const SOURCE_ADDRESSES: u32 = 16_384;
 const FIRST_SOURCE_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 2, 0, 1);
+/// rustls stores eight sessions for each server name, and a cache with room for only one name keeps none.
+const USER_SESSIONS_MAX: usize = 16;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Endpoint {
@@ -75,6 +77,21 @@ impl Endpoint {
             authority: format!("{host}:{port}"),
             tls,
         })
+    }
+
+    pub(crate) fn parse_all(urls: &[String]) -> Result<Vec<Self>, Failure> {
+        urls.iter().map(|url| Self::parse(url)).collect()
+    }
+
+    /// For a new user, whose first TLS handshake is a full one, and whose later ones resume it.
+    pub(crate) fn with_own_sessions(&self) -> Self {
+        let mut endpoint = self.clone();
+        if let Some((config, _)) = &mut endpoint.tls
+            && !identity::resumes_tls()
+        {
+            Arc::make_mut(config).resumption = Resumption::in_memory_sessions(USER_SESSIONS_MAX);
+        }
+        endpoint
     }
 
     /// Resolves the host. It blocks, so call it before a measurement.

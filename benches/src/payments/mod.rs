@@ -9,13 +9,12 @@
 //! After `grid load payments`, the provider's records, the grid's orders and the SQL tables are read independently and compared
 //! payment by payment. Each payment must have seats or a refund, each sold seat must be paid, and no seat may be sold twice.
 
-mod at_once;
 mod buyers;
+pub(crate) mod crowd;
 mod reconciliation;
 mod sandbox;
 pub(crate) mod transfers;
 
-pub(crate) use at_once::{PaymentBurstPlan, PaymentBurstReport, run_payers};
 pub(crate) use buyers::{ActionCounts, BehaviourShares, BuyerHold, Buyers};
 pub(crate) use reconciliation::{Order, PaymentRecords, Reconciliation, await_settled, orders};
 pub(crate) use sandbox::{Provider, submit_payment_page, top_up};

@@ -139,14 +139,19 @@ pub(crate) async fn submit_payment_page(
 }
 
 impl Provider {
+    /// Any simulated provider that has the sandbox's `/book`.
+    pub(crate) fn at(url: &str) -> Self {
+        Self {
+            origin: url.trim_end_matches('/').to_owned(),
+            http: http_client::plain(),
+        }
+    }
+
     /// Finds the sandbox's address from the payment page of a declined top-up.
     pub(crate) async fn find(api: &Api) -> anyhow::Result<Self> {
         let page = top_up(api, 1_00, "decline").await?;
         let url = reqwest::Url::parse(&page).context("the payment page's address")?;
-        Ok(Self {
-            origin: url.origin().ascii_serialization(),
-            http: http_client::plain(),
-        })
+        Ok(Self::at(&url.origin().ascii_serialization()))
     }
 
     /// Configures the sandbox's automatic payments and faults.

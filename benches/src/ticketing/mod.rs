@@ -5,5 +5,6 @@ pub(crate) mod edits;
 pub(crate) mod ledger;
 pub(crate) mod onsale;
 pub(crate) mod sales;
+pub(crate) mod surge;
 pub(crate) mod venue;
 pub(crate) mod waiting_room;

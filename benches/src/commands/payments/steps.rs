@@ -7,20 +7,20 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::super::common::positive_duration;
+use super::super::settlement::{PAYING_S, Settlement};
 use super::{CancelledSale, PaymentsArgs, PaymentsReport, Switch};
 use crate::api::{Api, random_uuid};
 use crate::cluster::scenario::Phase;
 use crate::context::Context;
-use crate::database_query::{DatabaseQuery, OrderInDatabase};
 use crate::failure::Failure;
-use crate::harness::database::Database;
 use crate::harness::fault::{Fault, KillRecord};
 use crate::harness::pace::StopSignal;
 use crate::harness::plan::{DRAIN_WAIT, Plan};
 use crate::harness::report::{Run, Stopwatch};
+use crate::payments::crowd::visit::{AT_ONCE, Visit};
+use crate::payments::crowd::{Behaviour, CrowdPlan};
 use crate::payments::{
-    ActionCounts, BehaviourShares, Buyers, Order, PaymentBurstPlan, PaymentBurstReport,
-    PaymentRecords, Provider, Reconciliation, await_settled, orders,
+    ActionCounts, BehaviourShares, Buyers, Order, Provider, Reconciliation, orders,
 };
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
@@ -28,15 +28,12 @@ use crate::ticketing::venue::{EventView, create};
 
 /// The duration of a hold, in seconds. A checkout extends it by `PAYING_S`.
 pub(super) const HOLD_S: u64 = 60;
-pub(super) const PAYING_S: u64 = 300;
 /// How long after the deadline a late payment arrives.
 pub(super) const LATE_S: u64 = 10;
 /// The time that most buyers take to pay.
 const PAYS_AFTER_MS: u64 = 300;
 /// The duration of bank operations, and the delay before an external refund or a dispute.
 const BANK_MS: u64 = 4_000;
-/// How often the sources are compared while the provider's records keep changing.
-const RECONCILIATIONS_MAX: u32 = 5;
 /// Checkouts per seat on sale. Above 1, because some payments fail.
 const DEMAND: f64 = 1.2;
 /// The request rate of the second wave, which buys the expired holds' seats, as a fraction of `--rate`.
@@ -251,51 +248,13 @@ impl PaymentsRun<'_> {
         event_id: Uuid,
         last: Instant,
     ) -> anyhow::Result<Reconciliation> {
-        let output = self.context.output;
-        let mut attempts = 1;
-        loop {
-            let records = await_settled(output, self.api, &self.provider, event_id, last).await?;
-            let result = self.reconcile(event_id, &records).await?;
-            if result.ok
-                || attempts == RECONCILIATIONS_MAX
-                || records.is_current(&self.provider, event_id).await?
-            {
-                return Ok(result);
-            }
-            eprintln!(
-                "the provider's records changed during this comparison, so it is repeated:\n{}",
-                result.text()
-            );
-            attempts += 1;
-        }
-    }
-
-    async fn reconcile(
-        &self,
-        event_id: Uuid,
-        records: &PaymentRecords,
-    ) -> anyhow::Result<Reconciliation> {
-        let check = &self.args.common.check;
-        let url = match check.no_database {
-            true => None,
-            false => self.context.database_url(check.database_url())?,
+        let settlement = Settlement {
+            context: self.context,
+            api: self.api,
+            provider: &self.provider,
+            check: &self.args.common.check,
         };
-        let sql_orders: Option<Vec<OrderInDatabase>> = match url {
-            None => None,
-            Some(url) => {
-                let mut database = Database::open(self.context, &url)?;
-                let patience = Duration::from_secs(check.patience);
-                let catch_up = DatabaseQuery::AwaitWritten { patience };
-                database.query::<()>(&catch_up).await?;
-                Some(database.query(&DatabaseQuery::Orders { event_id }).await?)
-            }
-        };
-        let map = SeatMap::read(self.api, event_id).await?;
-        Ok(Reconciliation::compare(
-            records,
-            sql_orders.as_deref(),
-            &map,
-        ))
+        Box::pin(settlement.settle(event_id, last)).await
     }
 
     /// Cancels the event while another one sells.
@@ -350,19 +309,22 @@ impl PaymentsRun<'_> {
             .args
             .connect_within
             .map(|time| positive_duration(time, "--connect-within"));
-        let crowd = PaymentBurstPlan {
+        let crowd = CrowdPlan {
             gateways: self.api.gateways().to_vec(),
-            event_id: on_sale.event_id,
+            visit: Visit::parse(AT_ONCE, on_sale.event_id)?,
             people: people as usize,
-            seats: seats as u32,
+            seats_on_sale: on_sale.map.labels.len(),
             connect_within: connect_within.transpose()?,
-            within: positive_duration(within, "--at-once")?,
+            behaviour: Behaviour::AtOnce {
+                seats: seats as u32,
+                within: positive_duration(within, "--at-once")?,
+            },
             seed: random_uuid()?.as_u128() as u64,
         };
-        let at_once = PaymentBurstReport::run(self.context.output, &crowd).await?;
+        let at_once = crowd.run(self.context.output).await?;
         let settled = self.settle(on_sale.event_id, Instant::now()).await?;
         Ok(PaymentsReport {
-            ok: settled.ok && at_once.without_tickets == 0,
+            ok: settled.ok && at_once.is_ok(),
             at_once: Some(at_once),
             sale: None,
             killed: Vec::new(),

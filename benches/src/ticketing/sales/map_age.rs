@@ -5,9 +5,13 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use grid_core::FixedHashMap;
 use serde::{Deserialize, Serialize};
-use spacegrid_client::{Incoming, Request, Socket, Topic};
+use serde_json::Value;
+use spacegrid_client::{Incoming, Socket};
 
+use super::watchers::subscription;
+use super::{ROW_SEATS, SECTION_ROWS};
 use crate::api::random_uuid;
+use crate::harness::percentiles::Percentiles;
 use crate::harness::session::GatewayAddresses;
 use crate::ticketing::ledger::SoldTicket;
 use crate::ticketing::onsale::EventOnSale;
@@ -27,6 +31,28 @@ struct Changes<'a> {
     /// Labels and states. The labels of this workload need no JSON escapes.
     #[serde(borrow, default)]
     seats: Vec<(&'a str, &'a str)>,
+    /// In the compact form, an update has pairs of an index and a packed text, and a snapshot has `packed` in each section.
+    #[serde(default)]
+    sections: Vec<Value>,
+}
+
+/// The positions in its section of the seats that a compact text shows as sold.
+fn sold_seats(packed: &str) -> Vec<u32> {
+    let (mut sold, mut group, mut skipped) = (Vec::new(), 0_u32, 0_u32);
+    for byte in packed.bytes() {
+        if byte.is_ascii_digit() {
+            skipped = skipped * 10 + u32::from(byte - b'0');
+            continue;
+        }
+        group += std::mem::take(&mut skipped);
+        for place in 0..3 {
+            if byte.saturating_sub(b'@') / 3_u8.pow(place) % 3 == 2 {
+                sold.push(group * 3 + place);
+            }
+        }
+        group += 1;
+    }
+    sold
 }
 
 #[derive(Debug, PartialEq, Serialize)]
@@ -45,17 +71,12 @@ impl MapAge {
             let shown_at = shown_at.get(&ticket.seat)?;
             Some(shown_at.saturating_duration_since(ticket.acknowledged_at))
         };
-        let mut ages: Vec<Duration> = tickets.iter().filter_map(age).collect();
-        ages.sort_unstable();
-        let percentile_ms = |percent: usize| {
-            let rank = (ages.len() * percent).div_ceil(100).saturating_sub(1);
-            ages.get(rank).map_or(0.0, |age| age.as_secs_f64() * 1e3)
-        };
+        let ages = Percentiles::of(tickets.iter().filter_map(age).collect());
         Self {
-            p50_ms: percentile_ms(50),
-            p99_ms: percentile_ms(99),
-            max_ms: percentile_ms(100),
-            missed: tickets.len() - ages.len(),
+            p50_ms: ages.p50_s * 1e3,
+            p99_ms: ages.p99_s * 1e3,
+            max_ms: ages.max_s * 1e3,
+            missed: tickets.len() - ages.count,
         }
     }
 }
@@ -71,15 +92,12 @@ impl Subscriber {
     pub(super) async fn open(
         target: &GatewayAddresses,
         on_sale: &EventOnSale,
+        is_compact: bool,
     ) -> anyhow::Result<Self> {
         let mut socket = target.open(0, random_uuid()?).await?;
-        let request = Request::Subscribe {
-            topic: Topic::Event(on_sale.event_id),
-            from: None,
-            epoch: None,
-            updates_per_s: None,
-        };
-        socket.send(request.write(1).into()).await?;
+        socket
+            .send(subscription(on_sale.event_id, is_compact).into())
+            .await?;
         let first = tokio::time::timeout(UPDATE_TIMEOUT, socket.receive()).await??;
         anyhow::ensure!(
             matches!(spacegrid_client::read(&first), Incoming::Told { .. }),
@@ -97,7 +115,16 @@ impl Subscriber {
         let received = self.socket.receive().await;
         let text = received.context("the seat map's subscriber lost its connection")?;
         let now = Instant::now();
-        for (label, state) in serde_json::from_str::<Update<'_>>(&text)?.data.seats {
+        let changes = serde_json::from_str::<Update<'_>>(&text)?.data;
+        for (place, section) in (0_u64..).zip(&changes.sections) {
+            let first =
+                section[0].as_u64().unwrap_or(place) as u32 * SECTION_ROWS as u32 * ROW_SEATS;
+            let packed = section[1].as_str().or(section["packed"].as_str());
+            for seat in sold_seats(packed.unwrap_or_default()) {
+                self.shown_at.entry(first + seat).or_insert(now);
+            }
+        }
+        for (label, state) in changes.seats {
             if state == "sold"
                 && let Some(seat) = self.seat_indexes.get(label)
             {
@@ -127,6 +154,11 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+
+    #[test]
+    fn a_packed_text_skips_groups_of_three_seats() {
+        assert_eq!(sold_seats("U10CZ"), [2, 36, 37, 38]);
+    }
 
     #[test]
     fn an_early_seat_has_no_age_and_an_absent_one_is_missed() {

@@ -4,7 +4,6 @@
 //! the rates of different servers can be compared.
 
 mod map_age;
-mod steps;
 mod timeline;
 mod watchers;
 
@@ -25,6 +24,7 @@ use crate::harness::plan::Plan;
 use crate::harness::recorder::RunStats;
 use crate::harness::report::Stopwatch;
 use crate::harness::session::GatewayAddresses;
+use crate::harness::steps::Steps;
 use crate::output::Output;
 use crate::pump::await_events_written;
 use crate::seat_map::SeatMap;
@@ -33,7 +33,6 @@ use crate::ticketing::onsale::{EventOnSale, FixedMix, RunningSales};
 use crate::ticketing::venue::{UNLIMITED_SEATS, create};
 use crate::view::ClusterView;
 use map_age::{MapAge, Subscriber};
-use steps::Steps;
 use timeline::{SalesWindow, SqlLag, Timeline, WINDOW, lag_samples};
 use watchers::{WatcherStats, Watchers};
 
@@ -66,6 +65,7 @@ pub(crate) struct SalesPlan {
     pub(crate) seats: u32,
     pub(crate) mix: FixedMix,
     pub(crate) watchers: usize,
+    pub(crate) has_compact_maps: bool,
     pub(crate) measures_map_age: bool,
     pub(crate) samples_sql_lag: bool,
     pub(crate) gives_up: bool,
@@ -263,12 +263,14 @@ pub(crate) async fn run(
         .pause_at(&format!("created {}", first.event_id))
         .await?;
     let target = GatewayAddresses::new(&load.gateways)?;
+    let first_ids: Vec<Uuid> = series.iter().map(|event_ids| event_ids[0]).collect();
+    let watchers = Watchers::open(target, &first_ids, plan.watchers, plan.has_compact_maps).await?;
+    // It subscribes last, so that it has no head start on the watchers.
     let mut subscriber = None;
     if plan.measures_map_age {
-        subscriber = Some(Subscriber::open(&target, &first).await?);
+        let target = GatewayAddresses::new(&load.gateways)?;
+        subscriber = Some(Subscriber::open(&target, &first, plan.has_compact_maps).await?);
     }
-    let first_ids: Vec<Uuid> = series.iter().map(|event_ids| event_ids[0]).collect();
-    let watchers = Watchers::open(target, &first_ids, plan.watchers).await?;
 
     let mut selling =
         RunningSales::open_series(load, &first, &series, plan.mix, plan.warm_up).await?;

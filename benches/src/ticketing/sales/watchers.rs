@@ -1,6 +1,6 @@
 //! Users who only watch the seat maps.
 //!
-//! A hot on-sale sends each of them hundreds of kilobytes a second. After its snapshot, a watcher therefore discards the bytes of
+//! A hot on-sale can send each of them hundreds of kilobytes a second. After its snapshot, a watcher therefore discards the bytes of
 //! its TCP connection without decrypting them. `--seat-map-age` checks the content.
 
 use std::cell::RefCell;
@@ -12,7 +12,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use futures_util::{SinkExt, StreamExt, stream};
 use serde::Serialize;
-use spacegrid_client::{Incoming, Request, Topic};
+use spacegrid_client::Incoming;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -51,6 +51,7 @@ pub(super) struct WatcherStats {
 
 struct Shared {
     target: GatewayAddresses,
+    is_compact: bool,
     bytes: AtomicU64,
     disconnects: AtomicU64,
 }
@@ -68,9 +69,11 @@ impl Watchers {
         target: GatewayAddresses,
         event_ids: &[Uuid],
         count: usize,
+        is_compact: bool,
     ) -> anyhow::Result<Self> {
         let shared = Arc::new(Shared {
             target,
+            is_compact,
             bytes: AtomicU64::new(0),
             disconnects: AtomicU64::new(0),
         });
@@ -141,14 +144,14 @@ impl Watcher {
 
     /// Subscribes to the current event on a new connection, as a newly loaded page does.
     async fn connect(&mut self) -> anyhow::Result<Connection> {
-        let event_id = *self.event.borrow_and_update();
+        let request = subscription(*self.event.borrow_and_update(), self.shared.is_compact);
         let endpoint = self.shared.target.endpoint(self.gateway);
         let user = random_uuid()?;
         let opening = Box::pin(async move {
             let mut connection = endpoint.connect_as(user).await?;
             match &mut connection {
-                Connection::Plain(stream) => subscribe(stream, endpoint, user, event_id).await?,
-                Connection::Tls(stream) => subscribe(stream, endpoint, user, event_id).await?,
+                Connection::Plain(stream) => subscribe(stream, endpoint, user, request).await?,
+                Connection::Tls(stream) => subscribe(stream, endpoint, user, request).await?,
             }
             anyhow::Ok(connection)
         });
@@ -182,11 +185,16 @@ impl Watcher {
     }
 }
 
+pub(super) fn subscription(event_id: Uuid, is_compact: bool) -> String {
+    let form = if is_compact { r#","compact":true"# } else { "" };
+    format!(r#"{{"type":"subscribe","id":1,"event_id":"{event_id}"{form}}}"#)
+}
+
 async fn subscribe(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     endpoint: &Endpoint,
     user: Uuid,
-    event_id: Uuid,
+    request: String,
 ) -> anyhow::Result<()> {
     let mut upgrade = format!("ws://{}/v1/ws", endpoint.authority).into_client_request()?;
     let (name, value) = identity::header(user);
@@ -194,13 +202,7 @@ async fn subscribe(
         .headers_mut()
         .insert(name, HeaderValue::from_str(&value)?);
     let (mut socket, _) = tokio_tungstenite::client_async(upgrade, stream).await?;
-    let request = Request::Subscribe {
-        topic: Topic::Event(event_id),
-        from: None,
-        epoch: None,
-        updates_per_s: None,
-    };
-    socket.send(Message::text(request.write(1))).await?;
+    socket.send(Message::text(request)).await?;
     loop {
         if let Message::Text(first) = socket.next().await.context("closed by the gateway")?? {
             ensure!(

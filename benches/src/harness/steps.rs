@@ -5,14 +5,14 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines, Stdin};
 
 /// Without a script, a run never pauses and is never stopped.
 #[derive(Debug)]
-pub(super) struct Steps(Option<Lines<BufReader<Stdin>>>);
+pub(crate) struct Steps(Option<Lines<BufReader<Stdin>>>);
 
 impl Steps {
-    pub(super) fn new(has_script: bool) -> Self {
+    pub(crate) fn new(has_script: bool) -> Self {
         Self(has_script.then(|| BufReader::new(tokio::io::stdin()).lines()))
     }
 
-    pub(super) async fn announce(&self, phase: &str) -> anyhow::Result<()> {
+    pub(crate) async fn announce(&self, phase: &str) -> anyhow::Result<()> {
         if self.0.is_some() {
             let mut output = tokio::io::stderr();
             output.write_all(format!("{phase}\n").as_bytes()).await?;
@@ -21,7 +21,7 @@ impl Steps {
         Ok(())
     }
 
-    pub(super) async fn pause_at(&mut self, phase: &str) -> anyhow::Result<()> {
+    pub(crate) async fn pause_at(&mut self, phase: &str) -> anyhow::Result<()> {
         self.announce(phase).await?;
         match self.0 {
             Some(_) => self.await_line("go").await,
@@ -30,7 +30,7 @@ impl Steps {
     }
 
     /// Skips other lines, such as a `stop` that arrived after the sale had ended. Cancel-safe.
-    pub(super) async fn await_line(&mut self, wanted: &str) -> anyhow::Result<()> {
+    pub(crate) async fn await_line(&mut self, wanted: &str) -> anyhow::Result<()> {
         let Some(lines) = &mut self.0 else {
             return std::future::pending().await;
         };

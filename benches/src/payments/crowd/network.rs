@@ -1,0 +1,243 @@
+//! One browser's connections, HTTP cache and retries.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use bytes::Bytes;
+use futures_util::future::join_all;
+use hyper::header::{self, HeaderValue};
+use hyper::http::request::Builder;
+use hyper::{Method, Request, Response};
+use serde_json::Value;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_rustls::client::TlsStream;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::{WebSocketStream, client_async_with_config};
+use tokio_util::either::Either;
+use uuid::Uuid;
+
+use crate::harness::endpoint::{Connection, Endpoint};
+use crate::harness::http_pool::{HttpPool, retry_after};
+use crate::harness::seeded_rng::SeededRng;
+
+/// These four are those of the JavaScript client.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const BACKOFF_FIRST: Duration = Duration::from_millis(300);
+const BACKOFF_MAX: Duration = Duration::from_secs(15);
+/// About five minutes of backoff.
+const ATTEMPTS_MAX: u32 = 32;
+const READ_BUFFER_BYTES: usize = 4_096;
+
+pub(super) type WebSocket = WebSocketStream<Either<TcpStream, Box<TlsStream<TcpStream>>>>;
+
+struct Cached {
+    fresh_until: Instant,
+    etag: Option<String>,
+}
+
+impl Cached {
+    fn of(response: &Response<Bytes>) -> Option<Self> {
+        let text = |name: &str| {
+            response
+                .headers()
+                .get(name)
+                .and_then(|value| value.to_str().ok())
+        };
+        let control = text("cache-control").filter(|control| !control.contains("no-store"))?;
+        let seconds = control
+            .split(',')
+            .find_map(|part| part.trim().strip_prefix("max-age=")?.parse::<u32>().ok());
+        Some(Self {
+            fresh_until: Instant::now() + Duration::from_secs(seconds.unwrap_or(0).into()),
+            etag: text("etag").map(str::to_owned),
+        })
+    }
+}
+
+pub(super) struct Network {
+    pool: HttpPool,
+    /// Selects the gateway. It grows after a failure, as a load balancer would move on.
+    gateway: usize,
+    /// At most one entry for each path of the visit.
+    cache: BTreeMap<String, Cached>,
+    random: SeededRng,
+    /// The `Authorization` header after a login.
+    login: Option<String>,
+    /// Identifies a buyer who does not log in.
+    pub(super) identity: Option<(&'static str, String)>,
+    /// HTTP requests and WebSocket messages, with their retries.
+    pub(super) requests: usize,
+    /// Failed connection attempts, and lost connections.
+    pub(super) failures: usize,
+}
+
+impl Network {
+    pub(super) fn new(endpoints: &[Endpoint], gateway: usize, buyer: Uuid) -> Self {
+        Self {
+            pool: HttpPool::of_user(endpoints, buyer),
+            gateway,
+            cache: BTreeMap::new(),
+            random: SeededRng::new(buyer.as_u128() as u64),
+            login: None,
+            identity: None,
+            requests: 0,
+            failures: 0,
+        }
+    }
+
+    pub(super) fn backoff(&mut self, attempt: u32) -> Duration {
+        let ceiling = BACKOFF_FIRST
+            .saturating_mul(2_u32.saturating_pow(attempt))
+            .min(BACKOFF_MAX);
+        ceiling.mul_f64(0.5 + self.random.fraction() / 2.0)
+    }
+
+    pub(super) fn fail_over(&mut self) {
+        self.failures += 1;
+        self.gateway += 1;
+    }
+
+    fn request(&self, method: &Method, path: &str, key: Uuid) -> (Builder, Bytes) {
+        let mut request = Request::builder().method(method.clone()).uri(path);
+        if let Some(login) = &self.login
+            && path.starts_with("/v1/")
+            && path != "/v1/login"
+        {
+            request = request.header(header::AUTHORIZATION, login.as_str());
+        }
+        if *method == Method::POST {
+            request = request
+                .header(header::CONTENT_TYPE, "application/json")
+                .header("idempotency-key", key.simple().to_string());
+            return (request, Bytes::from_static(b"{}"));
+        }
+        if let Some(etag) = self
+            .cache
+            .get(path)
+            .and_then(|cached| cached.etag.as_deref())
+        {
+            request = request.header(header::IF_NONE_MATCH, etag);
+        }
+        (
+            request.header(header::ACCEPT_ENCODING, "gzip, deflate, br"),
+            Bytes::new(),
+        )
+    }
+
+    /// Requests those paths concurrently that the cache cannot serve. Returns the last body.
+    pub(super) async fn fetch(
+        &mut self,
+        method: &Method,
+        mut paths: Vec<String>,
+    ) -> anyhow::Result<Bytes> {
+        let (now, key) = (Instant::now(), self.random.uuid());
+        paths.retain(|path| {
+            self.cache
+                .get(path)
+                .is_none_or(|cached| cached.fresh_until <= now)
+        });
+        let mut last_body = Bytes::new();
+        for attempt in 0..ATTEMPTS_MAX {
+            self.requests += paths.len();
+            let mut sending = Vec::new();
+            for path in &paths {
+                let (request, body) = self.request(method, path, key);
+                sending.push(timeout(
+                    REQUEST_TIMEOUT,
+                    self.pool.send(self.gateway, request, body),
+                ));
+            }
+            let responses = join_all(sending).await;
+            let (mut pause, mut has_failed) = (self.backoff(attempt), false);
+            for (path, response) in std::mem::take(&mut paths).into_iter().zip(responses) {
+                let Ok(Ok(response)) = response else {
+                    has_failed = true;
+                    paths.push(path);
+                    continue;
+                };
+                let status = response.status().as_u16();
+                if matches!(status, 429 | 502..=504) {
+                    pause = retry_after(&response).unwrap_or(pause);
+                    paths.push(path);
+                    continue;
+                }
+                let has_no_place = status == 404 && path.ends_with("/queue");
+                ensure!(
+                    status < 400 || has_no_place,
+                    "{method} {path} has the status {status}"
+                );
+                if let Some(cached) = Cached::of(&response) {
+                    self.cache.insert(path, cached);
+                }
+                last_body = response.into_body();
+            }
+            if paths.is_empty() {
+                return Ok(last_body);
+            }
+            if has_failed {
+                self.fail_over();
+            }
+            sleep(pause).await;
+        }
+        anyhow::bail!("{method} {} failed {ATTEMPTS_MAX} times", paths.join(" "))
+    }
+
+    /// A token in the response logs the browser in.
+    pub(super) async fn post(&mut self, path: &str) -> anyhow::Result<Value> {
+        let body = self.fetch(&Method::POST, vec![path.to_owned()]).await?;
+        let reply: Value = serde_json::from_slice(&body)?;
+        if let Some(token) = reply["access_token"].as_str() {
+            self.login = Some(format!("Bearer {token}"));
+        }
+        Ok(reply)
+    }
+
+    /// A browser cannot read a rejected upgrade's `Retry-After`, so this only backs off.
+    pub(super) async fn open_socket(&mut self) -> anyhow::Result<Box<WebSocket>> {
+        let mut attempt = 0;
+        loop {
+            let mut query = String::new();
+            if self.login.is_some() {
+                let reply = self.post("/v1/ws-tickets").await?;
+                let ticket = reply["ticket"]
+                    .as_str()
+                    .context("a response lacks its ticket")?;
+                query = format!("?ticket={ticket}");
+            }
+            self.requests += 1;
+            let error = match timeout(CONNECT_TIMEOUT, Box::pin(self.upgrade(&query))).await {
+                Ok(Ok(socket)) => return Ok(socket),
+                Ok(Err(error)) => error,
+                Err(elapsed) => anyhow::Error::from(elapsed),
+            };
+            ensure!(attempt < ATTEMPTS_MAX, "cannot open a WebSocket: {error}");
+            self.fail_over();
+            sleep(self.backoff(attempt)).await;
+            attempt += 1;
+        }
+    }
+
+    async fn upgrade(&self, query: &str) -> anyhow::Result<Box<WebSocket>> {
+        let (authority, connection) = self.pool.connect(self.gateway).await?;
+        let mut request = format!("ws://{authority}/v1/ws{query}").into_client_request()?;
+        let headers = request.headers_mut();
+        headers.insert(
+            header::SEC_WEBSOCKET_PROTOCOL,
+            HeaderValue::from_static("grid.v1.json"),
+        );
+        if let Some((name, value)) = &self.identity {
+            headers.insert(*name, HeaderValue::from_str(value)?);
+        }
+        let stream = match connection {
+            Connection::Plain(stream) => Either::Left(stream),
+            Connection::Tls(stream) => Either::Right(stream),
+        };
+        let config = WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES);
+        let (socket, _) = client_async_with_config(request, stream, Some(config)).await?;
+        Ok(Box::new(socket))
+    }
+}
