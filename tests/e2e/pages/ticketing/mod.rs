@@ -1,6 +1,7 @@
 //! Browser tests of the ticketing pages.
 
 pub(crate) mod buying;
+pub(crate) mod crowd;
 pub(crate) mod guest;
 pub(crate) mod organiser;
 pub(crate) mod shop;
