@@ -15,13 +15,19 @@ from results import say
 
 from .deployment import generator
 from .goals import goals_text
-from .page import PAGE, write_page
+from .on_sale_goals import ON_SALE_PAGE, ON_SALE_PARTS, missed_goals, on_sale_text, rows_text, write_on_sale_page
+from .page import PAGE, provenance, write_page
 from .parts import MODERATE, PARTS, PEER_ROUNDS_MAX, configured
 from .sale import Sale, costs_text, run_sale
+from .smoke import smoke
 from .store import OURS, read_results
 
 PROFILES = ("release", "dist")
-MODES = {"run": "only one sale on GRID, with its costs by thread", "page": "only write the page from stored results"}
+MODES = {
+    "run": "only one sale on GRID, with its costs by thread",
+    "page": "only write the pages from stored results",
+    "smoke": "only check that the on-sale's workloads work",
+}
 
 
 def command_line() -> argparse.ArgumentParser:
@@ -51,7 +57,7 @@ def command_line() -> argparse.ArgumentParser:
         ("before-rate", None, "the baseline's rate in `sustained` [from its search]"),
         ("open-rate", None, "of `confirm-open` [from its search]"),
         ("moderate-rate", MODERATE.rate, "of `one-sale` and `hundred-sales`"),
-        ("buyers", 20_000, "of `crowd`"),
+        ("buyers", 20_000, "of the three `crowd` parts"),
     ):
         add(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} [{default}]" if default else text)
     add = parser.add_argument_group("changes to the sales' scenarios, which the page describes").add_argument
@@ -76,7 +82,7 @@ def arguments() -> argparse.Namespace:
     for program in (os.environ[OURS], generator()):
         if not os.access(program, os.X_OK):
             parser.error(f"there is no {program}: cargo build --release -p grid-cli -p benches, or set GRID")
-    if options.parts == ["run"]:
+    if options.parts in (["run"], ["smoke"]):
         return options
     if options.attach:
         parser.error("--attach would distort stored results: use it with `run`")
@@ -86,7 +92,7 @@ def arguments() -> argparse.Namespace:
     named, options.parts = options.parts, []
     for name in named or PARTS:
         if name not in PARTS:
-            parser.error(f"{name} is not a part: choose from {', '.join(PARTS)}; or give `run` or `page` alone")
+            parser.error(f"{name} is not a part: choose from {', '.join(PARTS)}; or `run`, `page` or `smoke` alone")
         missing = " and ".join(one for one in PARTS[name].programs if not shutil.which(os.environ.get(one, "")))
         if not missing:
             options.parts.append(name)
@@ -105,6 +111,10 @@ def main() -> None:
         sale = configured(Sale(seconds=MODERATE.seconds), options)
         print(costs_text(run_sale(os.environ[OURS], sale, attach=options.attach)))
         return
+    if options.parts == ["smoke"]:
+        rows = smoke(os.environ[OURS])
+        print(rows_text("smoke", rows))
+        sys.exit(any(row.is_missed for row in rows))
     problems = []
     for name in options.parts:
         say(name)
@@ -115,14 +125,26 @@ def main() -> None:
             say(str(error))
             problems.append(f"{name} failed: see above, and run it again")
     results, conflicts = read_results(options.results)
-    print(goals_text(results))
+    if "buyers" in results.get("crowd", {}).get("settings", {}):
+        del results["crowd"]
+        say("the stored `crowd` is from an earlier scenario, and is left out: measure it again")
+    on_sale = {name: results.pop(name) for name in ON_SALE_PARTS if name in results}
+    if results:
+        print(goals_text(results))
+    if on_sale:
+        print(on_sale_text(on_sale))
+        problems += missed_goals({name: part for name, part in on_sale.items() if name in options.parts})
     if conflicts:
         problems += [*conflicts, "the page is not written from mixed results: measure these again, or delete them"]
-    elif not results:
+    elif not results and not on_sale:
         problems.append(f"the page is not written, because {options.results} has no results: measure a part")
     elif not options.no_page:
-        write_page(results)
-        say(f"wrote {PAGE}")
+        if results:
+            write_page(results)
+            say(f"wrote {PAGE}")
+        if on_sale:
+            write_on_sale_page(on_sale, provenance(on_sale))
+            say(f"wrote {ON_SALE_PAGE}")
     sys.exit("\n".join(problems) or None)
 
 

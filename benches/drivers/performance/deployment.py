@@ -23,8 +23,7 @@ WITHOUT_PROXY = build_opener(ProxyHandler({}))
 SETTINGS = """
 [gateway.identity]
 mode = "token"
-# A cashier's token would bypass the buyers' quotas.
-buyers_may_confirm = true
+{buyers} = true
 
 [gateway.edge]
 exempt = []
@@ -58,7 +57,8 @@ class Deployment:
         self.data, self._tls_urls = data, tls_urls
         self.nodes = self.grid.nodes()
         self._described = json.loads((data / "grid.json").read_text())
-        self.plain_url = f"http://127.0.0.1:{self._described['nodes'][0]['gateway_port']}"
+        self.plain_urls = [f"http://127.0.0.1:{node['gateway_port']}" for node in self._described["nodes"]]
+        self.plain_url = self.plain_urls[0]
         pid_file = data / "postgres/data/postmaster.pid"
         if has_database and not pid_file.exists():
             raise SystemExit("the grid has started no PostgreSQL server: apt-get install postgresql")
@@ -76,6 +76,16 @@ class Deployment:
         """The sums over all nodes and labels."""
         text = "\n".join(map(fetch, self.grid.metrics_requests()))
         return [sum(map(float, re.findall(rf"^{name}\b.* (\S+)$", text, re.MULTILINE))) for name in names]
+
+    def terms(self) -> int:
+        """The sum of the partitions' Raft terms, which every election raises."""
+        text = "\n".join(map(fetch, self.grid.metrics_requests()))
+        terms: dict[str, int] = {}
+        for partition, term in re.findall(r'^grid_replica_term\b.*partition="(\w+)".* (\d+)', text, re.MULTILINE):
+            terms[partition] = max(terms.get(partition, 0), int(term))
+        if not terms:
+            raise SystemExit("the nodes export no grid_replica_term: elections cannot be counted")
+        return sum(terms.values())
 
     def sql_totals(self) -> dict[str, float]:
         url = json.loads((self.data / "grid.json").read_text())["database_url"]
@@ -111,8 +121,12 @@ def ready_document(up: subprocess.Popen[str], output: Path, log: Path) -> Any:
 
 
 @contextmanager
-def deployed(program: str, *options: str, is_secure: bool = True, has_database: bool = True) -> Iterator[Deployment]:
-    """Starts a new grid with further `options` for `grid up`, and stops it."""
+def deployed(
+    program: str, *options: str, is_secure: bool = True, has_database: bool = True, services: str = ""
+) -> Iterator[Deployment]:
+    """Starts a new grid with further `options` for `grid up`, and stops it. `services` configures a provider."""
+    # Without a provider, buyers confirm their own holds: a cashier's token would bypass their quotas.
+    buyers = "guests_may_buy" if services else "buyers_may_confirm"
     with scratch_directory() as directory:
         data, output, log = directory / "grid", directory / "ready.json", directory / "grid.log"
         command = [program, "--json", f"--data-dir={data}", "up", f"--nodes={NODES}", "--port=0", *options]
@@ -120,7 +134,7 @@ def deployed(program: str, *options: str, is_secure: bool = True, has_database: 
         if is_secure:
             for line in CREATE_CERTIFICATES:
                 subprocess.run(line.split(), cwd=directory, check=True, capture_output=True)
-            (directory / "spacegrid.toml").write_text(SETTINGS.format(directory=directory))
+            (directory / "spacegrid.toml").write_text(SETTINGS.format(directory=directory, buyers=buyers) + services)
             command += ["--tls", f"--config={directory}/spacegrid.toml"]
         with output.open("w") as stdout, log.open("w") as stderr:
             up = subprocess.Popen(command, stdout=stdout, stderr=stderr, process_group=0, text=True)

@@ -119,15 +119,6 @@ def memory_text(run: Any) -> str:
     )
 
 
-def crowd_text(run: Any) -> str:
-    crowd = run["at_once"]
-    return (
-        f"{crowd['people']:,} buyers connected in {crowd['connected_in_s']:.1f} s, with "
-        f"{crowd['connection_retries']:,} retries, and {crowd['without_tickets']:,} were left without tickets. "
-        f"The run's checks, which reconcile the provider, the grid and SQL, {'passed' if run['ok'] else '**failed**'}."
-    )
-
-
 def goals_text(results: Results) -> str:
     header = ["figure", "this build", "other", "ratio", "goal", "pairs", ""]
     lines = [table(header, [goal_row(goal, results) for goal in GOALS], left=(0, 6))]
@@ -141,7 +132,6 @@ def goals_text(results: Results) -> str:
             checks["the pairs' rate and scenario"] = is_same_scenario and sale["rate"] >= paired["rate"]
         lines += [confirmation_text(run), memory_text(run)]
         lines += [f"ten minutes at {name}: {'met' if counts and ok else 'MISSED'}" for name, ok in checks.items()]
-    if "crowd" in results:
-        lines.append(crowd_text(results["crowd"]["runs"][OURS][0]))
-    lines += [f"{name}: not measured" for name in ("confirm", "crowd") if name not in results]
+    else:
+        lines.append("confirm: not measured")
     return "\n".join(lines).replace("**", "")

@@ -14,7 +14,7 @@ from typing import Any
 from microservices.charts import Points, column, timeline
 from page_tables import at, cell, table
 
-from .goals import BASELINE, P50, P99, confirmation_text, crowd_text, is_cut_short, memory_text, ratio
+from .goals import BASELINE, P50, P99, confirmation_text, is_cut_short, memory_text, ratio
 from .parts import OPEN_SEARCHES, SEARCHES, bounds
 from .sale import Sale
 from .store import BEFORE, DIST, OURS, Results
@@ -126,16 +126,6 @@ def confirm_open(part: Any) -> list[str]:
     return [confirmation_text(part["runs"][OURS][0]), scenario(Sale(**part["settings"][OURS]))]
 
 
-def crowd(part: Any) -> list[str]:
-    [run] = part["runs"][OURS]
-    steps = {"connect": "the connection", "hold": "the hold", "page": "the payment page", "tickets": "the tickets"}
-    rows = [
-        [title, *(f"{run['at_once'][step][name]:.2f}" for name in ("p50_s", "p99_s", "max_s"))]
-        for step, title in steps.items()
-    ]
-    return [crowd_text(run), table(["seconds of waiting for", "p50", "p99", "longest"], rows)]
-
-
 def saturated(build: str, part: Any) -> list[str]:
     ours, rows = part["runs"][build], []
     for side, own in ({build: ours} | part["runs"]).items():
@@ -187,7 +177,6 @@ SECTIONS: dict[str, Callable[[Any], list[str]]] = {
     "confirm": confirm,
     "confirm-open": confirm_open,
     **dict.fromkeys(("sustained", "one-sale", "hundred-sales", "security"), sales),
-    "crowd": crowd,
     "saturated": partial(saturated, OURS),
     "dist": partial(saturated, DIST),
     "same-sale": same_sale,

@@ -25,9 +25,11 @@ from scratch import scratch_directory
 from tables import figures_of
 from ycsb_rates import compare_rates
 
+from .crowd import run_crowd
 from .deployment import deployed
-from .sale import SET_UP_TIMEOUT_S, Sale, run_sale
-from .store import BEFORE, DIST, OURS, Record, origin
+from .overload import run_overload
+from .sale import SET_UP_TIMEOUT_S, Sale, WatchedSale, run_sale
+from .store import BEFORE, DIST, OURS, RELEASED, Record, origin, sha256
 
 SEARCHES = {OURS: "search", BEFORE: "search-before"}
 OPEN_SEARCHES = {OURS: "search-open", BEFORE: "search-open-before"}
@@ -40,8 +42,13 @@ MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, 
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
 SHORT_RUN_S = 3
 PEER_ROUNDS_MAX = 3
-CROWD_WITHIN_S = 10
-PAYMENT_FAULTS = "declines late repeats fails slow-banks pending failed foreign disputes nonsense returns"
+CROWD_FAULTS = "--give-up-after=5m --kill-busiest-after=90s"
+OUTAGE_S = 60
+# Well below the provider's limit, so that neither build queues.
+PURCHASES = "--buyers=1800 --connect-within=120s --baskets=0 --declines=0 --leave=0"
+ARRIVALS = "--buyers=6000 --room-rate=1 --give-up-after=60s --buying-time=1s --leave=0"
+# Few holds are paid, so that the seats last.
+WATCHED = WatchedSale(rate=2000, seconds=30, connections=1000, watchers=5000, purchases=0, paying=10)
 
 
 def configured(sale: Sale, options: Namespace, **fixed: Any) -> Sale:
@@ -127,20 +134,30 @@ def security(options: Namespace) -> None:
     sales_in_pairs(options, {OURS: sale, "plain": replace(sale, secure=False)}, options.pairs)
 
 
-def crowd(options: Namespace) -> None:
-    def run() -> Any:
-        with deployed(os.environ[OURS], "--demo", "--demo-pictures=0") as deployment:
-            event = deployment.grid.gateways.said("import", "venue", VENUE)["event_id"]
-            words = [f"--event={event}", f"--buyers={options.buyers}", f"--webhook-gateway={deployment.plain_url}"]
-            words += [f"--connect-within={CROWD_WITHIN_S}s", f"--at-once={CROWD_WITHIN_S}s"]
-            command = deployment.load_command("payments", *words, *(f"--{name}=0" for name in PAYMENT_FAULTS.split()))
-            done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False, timeout=SET_UP_TIMEOUT_S)
-        # A failed check still has a report, which the page shows.
-        if '"at_once"' not in done.stdout:
-            raise SystemExit(f"this ended with {done.returncode}: {' '.join(command)}\n{done.stdout}")
-        return json.loads(done.stdout)
+def crowd(arguments: str, outage_s: int, options: Namespace) -> None:
+    if "--buyers" not in arguments:
+        arguments += f" --buyers={options.buyers}"
+    run = partial(run_crowd, os.environ[OURS], VENUE, arguments, outage_s=outage_s)
+    record(options.current, options, [OURS], {"arguments": arguments}).alternate({OURS: run}, 1)
 
-    record("crowd", options, [OURS], {"buyers": options.buyers}).alternate({OURS: run}, 1)
+
+def purchase(options: Namespace) -> None:
+    visits = {OURS: "benches/visits/pages.txt", RELEASED: "benches/visits/d99df7a.txt"}
+    sides: dict[str, Callable[[], Any]] = {
+        side: partial(run_crowd, os.environ[side], VENUE, f"{PURCHASES} --visit={visits[side]}") for side in visits
+    }
+    settings = {"arguments": PURCHASES, "visits": [sha256(visit) for visit in visits.values()]}
+    record("purchase", options, sides, settings).alternate(sides, options.pairs)
+
+
+def overload(options: Namespace) -> None:
+    settings = {"clients": options.connections or 12_000, "seconds": options.seconds or 30}
+    run = partial(run_overload, os.environ[OURS], VENUE, **settings)
+    record("overload", options, [OURS], settings).alternate({OURS: run}, 1)
+
+
+def seat_maps(options: Namespace) -> None:
+    sales_in_pairs(options, {OURS: configured(WATCHED, options, rate=WATCHED.rate, events=1)}, 1)
 
 
 def saturated(builds: list[str], options: Namespace) -> None:
@@ -237,7 +254,13 @@ PARTS = {
     "one-sale": Part("costs and latency at a moderate rate", partial(moderate, 1), (BEFORE,)),
     "hundred-sales": Part("the same in a hundred on-sales", partial(moderate, 100), (BEFORE,)),
     "security": Part("tokens and TLS against neither, on open connections", security),
-    "crowd": Part("--buyers connect within ten seconds, and pay", crowd),
+    "crowd": Part("--buyers arrive within a minute, and buy an arena", partial(crowd, "", 0)),
+    "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, CROWD_FAULTS, OUTAGE_S)),
+    "crowd-no-room": Part("the same without a room", partial(crowd, f"{CROWD_FAULTS} --room-rate=0", OUTAGE_S)),
+    "purchase": Part("the cost of a whole purchase, beside d99df7a", purchase, (RELEASED,)),
+    "arrivals": Part("the cost of joining a waiting room", partial(crowd, ARRIVALS, 0)),
+    "overload": Part("three times the capacity of capped nodes", overload),
+    "seat-maps": Part("the traffic and age of 5,000 seat maps", seat_maps),
     "saturated": Part("holds and bids beside bare Redis", partial(saturated, [BEFORE, OURS]), (BEFORE, "REDIS")),
     "dist": Part("the same for the profile-guided build", partial(saturated, [DIST]), (DIST, "REDIS")),
     "http": Part("a counter command over HTTP", http, (BEFORE,)),

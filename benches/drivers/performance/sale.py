@@ -48,12 +48,20 @@ class Sale:
 
     def arguments(self) -> list[str]:
         seats = min(max(SEATS_ON_SALE // self.events, EVENT_SEATS_MIN), EVENT_SEATS_MAX)
-        words = ["sales", "--stepwise", "--successive", f"--events={self.events}", f"--seats={seats}"]
+        words = ["sales", "--successive", f"--events={self.events}", f"--seats={seats}"]
         words += [f"--connections={self.connections}", f"--watchers={self.watchers}", f"--paying={self.paying}"]
         words += [f"--purchases={self.purchases}", f"--warm-up={self.warm_up}s", f"--duration={self.seconds}s"]
         words += [f"--rate={self.rate}", "--give-up"] if self.rate else []
         words += ["--sql-lag"] if self.database else []
         return [*words, "--no-database" if self.check else "--no-check"]
+
+
+class WatchedSale(Sale):
+    """One arena, whose watchers subscribe as its page does."""
+
+    def arguments(self) -> list[str]:
+        words = [word for word in super().arguments() if not word.startswith(("--successive", "--seats", "--give-up"))]
+        return [*words, "--seats=20000", "--compact", "--seat-map-age"]
 
 
 class Steps:
@@ -76,12 +84,33 @@ class Steps:
             else:
                 raise EOFError(self._received)
 
-    def wait(self, phase: str) -> None:
-        for _ in self.until(phase, SET_UP_TIMEOUT_S):
+    def wait(self, phase: str, timeout_s: float = SET_UP_TIMEOUT_S) -> None:
+        for _ in self.until(phase, timeout_s):
             pass
+
+    def event_id(self) -> str:
+        return self._received.partition("\ncreated ")[2].partition("\n")[0]
 
     def go(self) -> None:
         print("go", file=self._input, flush=True)
+
+
+@contextmanager
+def stepwise(command: list[str]) -> Iterator[tuple[Steps, dict[str, Any]]]:
+    """Yields at the phase `created`. Afterwards the dictionary also has the report, even if its `ok` is false."""
+    pipe = subprocess.PIPE
+    run: dict[str, Any] = {}
+    with ended(subprocess.Popen([*command, "--stepwise"], stdin=pipe, stdout=pipe, stderr=pipe, text=True)) as load:
+        steps = Steps(load)
+        try:
+            steps.wait("created")
+            yield steps, run
+        except EOFError as errors:
+            raise SystemExit(f"this failed: {' '.join(command)}{errors}{load.communicate()[0]}") from None
+        output, messages = load.communicate("go\n", SET_UP_TIMEOUT_S)
+    if load.returncode and not output.startswith('{"ok":false'):
+        raise SystemExit(f"this ended with {load.returncode}: {' '.join(command)}\n{messages}{output}")
+    run.update(json.JSONDecoder().raw_decode(output)[0])
 
 
 @contextmanager
@@ -100,40 +129,33 @@ def attached(command: str | None, deployment: Deployment) -> Iterator[None]:
 
 def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | None = None) -> dict[str, Any]:
     """A probe does not wait for SQL after the load, and so has no SQL costs."""
-    pipe, has_sql_costs = subprocess.PIPE, sale.database and not is_probe
-    with deployed(program, is_secure=sale.secure, has_database=sale.database) as grid:
-        command = grid.load_command(*sale.arguments())
-        with ended(subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True)) as load:
-            steps, meter, records = Steps(load), UsageMeter(grid), []
-            try:
-                steps.wait("created")
-                if sale.database:
-                    # The rows of the new seats must not count towards the requests.
-                    grid.await_sql()
-                totals = grid.sql_totals() if has_sql_costs else {}
-                created = meter.read()
-                steps.go()
-                steps.wait("started")
-                samples = [meter.read()]
-                with attached(attach, grid):
-                    for _ in steps.until("ended", sale.seconds + PATIENCE_S):
-                        samples.append(meter.read())
-                        at_s = samples[-1].at_s - samples[0].at_s
-                        if at_s >= IDEMPOTENCY_LIFETIME_S and len(samples) % RECORDS_EVERY_SAMPLES == 0:
-                            [count] = grid.metrics("grid_remembered_commands")
-                            records.append((at_s, count / len(grid.nodes)))
-                    samples.append(meter.read())
-                    if has_sql_costs:
-                        grid.await_sql()
-                    written = meter.read()
-            except EOFError as errors:
-                raise SystemExit(f"this failed: {' '.join(command)}{errors}{load.communicate()[0]}") from None
+    has_sql_costs = sale.database and not is_probe
+    with (
+        deployed(program, is_secure=sale.secure, has_database=sale.database) as grid,
+        stepwise(grid.load_command(*sale.arguments())) as (steps, run),
+    ):
+        meter, records = UsageMeter(grid), []
+        if sale.database:
+            # The rows of the new seats must not count towards the requests.
+            grid.await_sql()
+        totals = grid.sql_totals() if has_sql_costs else {}
+        created = meter.read()
+        steps.go()
+        steps.wait("started")
+        samples = [meter.read()]
+        with attached(attach, grid):
+            for _ in steps.until("ended", sale.seconds + PATIENCE_S):
+                samples.append(meter.read())
+                at_s = samples[-1].at_s - samples[0].at_s
+                if at_s >= IDEMPOTENCY_LIFETIME_S and len(samples) % RECORDS_EVERY_SAMPLES == 0:
+                    [count] = grid.metrics("grid_remembered_commands")
+                    records.append((at_s, count / len(grid.nodes)))
+            samples.append(meter.read())
             if has_sql_costs:
-                totals = {name: total - totals[name] for name, total in grid.sql_totals().items()}
-            output, messages = load.communicate("go\n", SET_UP_TIMEOUT_S)
-    if load.returncode:
-        raise SystemExit(f"this ended with {load.returncode}: {' '.join(command)}\n{messages}{output}")
-    run: dict[str, Any] = json.loads(output)
+                grid.await_sql()
+            written = meter.read()
+        if has_sql_costs:
+            totals = {name: total - totals[name] for name, total in grid.sql_totals().items()}
     requests = max(1, run["figures"]["requests"])
     run |= node_costs(samples[0], samples[-1], requests)
     run["memory_mb"] = [(sample.at_s - samples[0].at_s, sample.largest_node_mb) for sample in samples]

@@ -18,7 +18,7 @@ from results import say
 from .deployment import generator
 
 # The builds, by the variables that name their programs.
-OURS, BEFORE, DIST = "GRID", "BEFORE", "DIST"
+OURS, BEFORE, DIST, RELEASED = "GRID", "BEFORE", "DIST", "RELEASED"
 # The stored documents, by the names of their parts.
 Results = dict[str, Any]
 
@@ -45,7 +45,7 @@ def origin(sides: Iterable[str], profile: str) -> dict[str, Any]:
     builds = {
         side: {"sha256": sha256(os.environ[side]), "profile": dist_profile() if side == DIST else profile}
         for side in sides
-        if side in (OURS, BEFORE, DIST)
+        if side in (OURS, BEFORE, DIST, RELEASED)
     }
     return {"machine": machine(), **builds, "generator": sha256(generator())}
 

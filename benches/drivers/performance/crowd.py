@@ -1,0 +1,69 @@
+"""One run of `grid load crowd` on a new grid, with its payment provider and mail server."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from socketserver import BaseServer
+from typing import Any
+
+from results import say
+from scratch import scratch_directory
+
+from .deployment import deployed
+from .mail_sink import MailSink
+from .sale import stepwise
+from .stripe import Stripe
+from .usage import UsageMeter
+
+RUN_TIMEOUT_S = 3 * 3600
+# Emails follow the tickets, and belong to a purchase's cost.
+MAIL_QUIET_S = 2
+
+
+@contextmanager
+def serving(server: BaseServer) -> Iterator[None]:
+    with server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield
+        finally:
+            server.shutdown()
+
+
+def run_crowd(program: str, venue: str, arguments: str, *options: str, idle_s: float = 10, outage_s: int = 0) -> Any:
+    """`options` are for `grid up`. The provider is down for `outage_s`, from twice that time on."""
+    stripe, mail = Stripe(), MailSink()
+    with (
+        scratch_directory() as directory,
+        serving(stripe),
+        serving(mail),
+        deployed(program, *options, services=stripe.settings(directory) + mail.settings()) as grid,
+    ):
+        stripe.gateways = grid.plain_urls
+        event = grid.grid.gateways.said("import", "venue", venue)["event_id"]
+        command = grid.load_command("crowd", f"--event={event}", f"--provider={stripe.url}", *arguments.split())
+        with stepwise(command) as (steps, run):
+            grid.await_sql()
+            meter = UsageMeter(grid)
+            idle = meter.read()
+            time.sleep(idle_s)
+            start, terms = meter.read(), grid.terms()
+            stripe.outage = (time.time() + 2 * outage_s, time.time() + 3 * outage_s)
+            say(f"    on sale at {grid.plain_url}/event/{steps.event_id()}")
+            steps.go()
+            steps.wait("ended", RUN_TIMEOUT_S)
+            if "--kill-busiest-after" not in arguments:
+                while mail.received_at and time.monotonic() - mail.received_at[-1] < MAIL_QUIET_S:
+                    time.sleep(MAIL_QUIET_S / 4)
+                grid.await_sql()
+                end = meter.read()
+                run["elections"] = grid.terms() - terms
+                run["nodes_s"] = end.nodes_s - start.nodes_s
+                run["idle_s"] = (start.nodes_s - idle.nodes_s) / (start.at_s - idle.at_s) * (end.at_s - start.at_s)
+                run["threads_s"] = {name: ns / 1e9 for name, ns in (end.thread_ns - start.thread_ns).most_common()}
+    for problem in run["crowd"]["errors"] + run["settled"]["differences"]:
+        say(f"    {problem}")
+    return run | {"provider": dict(stripe.counts), "pages_at": stripe.pages_at, "emails": len(mail.received_at)}

@@ -1,0 +1,51 @@
+"""An SMTP server that counts and discards emails, so that the nodes have the cost of sending tickets."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from socketserver import BaseRequestHandler, ThreadingTCPServer
+
+END_OF_DATA = b"\r\n.\r\n"
+READ_BYTES = 1 << 16
+
+
+class MailSink(ThreadingTCPServer):
+    daemon_threads = True
+    request_queue_size = 256
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.received_at: list[float] = []
+
+    def settings(self) -> str:
+        return f"""
+[mail]
+server_url = "smtp://127.0.0.1:{self.server_address[1]}"
+from = "Arena <tickets@arena.example>"
+pages_url = "https://arena.example"
+"""
+
+
+class Handler(BaseRequestHandler):
+    server: MailSink
+
+    def handle(self) -> None:
+        with suppress(ConnectionError):
+            self.request.sendall(b"220 sink\r\n")
+            while not (command := self._read_until(b"\r\n")).startswith(b"QUIT"):
+                if command.startswith(b"DATA"):
+                    self.request.sendall(b"354 go on\r\n")
+                    self._read_until(END_OF_DATA)
+                    self.server.received_at.append(time.monotonic())
+                self.request.sendall(b"250 ok\r\n")
+            self.request.sendall(b"221 bye\r\n")
+
+    def _read_until(self, end: bytes) -> bytes:
+        """The server offers no pipelining, so nothing follows `end`."""
+        received = b""
+        while not received.endswith(end):
+            if not (chunk := self.request.recv(READ_BYTES)):
+                raise ConnectionError
+            received += chunk
+        return received
