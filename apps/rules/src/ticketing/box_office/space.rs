@@ -19,7 +19,7 @@ use crate::common::signatures::{SearchTerm, SignatureFile};
 use crate::common::slots::{SlotState, SlotsView, ids_in};
 use crate::domain::Domain;
 use crate::feature_level::LEVEL_HALLS;
-use crate::ids::{EventId, UserId};
+use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 
 /// All events of a partition with their seats.

@@ -7,7 +7,7 @@ use app_rules::payments::payment::{Task, TaskResult};
 use app_rules::payments::provider_events::{self, Reported};
 use app_rules::ticketing::order::{
     self, CHECKOUT_EXTENSION_MS, CheckoutPace, CheckoutQueue, CheckoutQueueQuery, LeaveSeats,
-    Order, PAYMENT_GRACE_MS, QUEUE_WAIT_MS_MAX, RefreshOrder, SetPace, Stage,
+    Order, PAYMENT_GRACE_MS, QUEUE_WAIT_MS_MAX, RefreshOrder, SetPace,
 };
 use app_rules::ticketing::waiting_room::{self, NewRoom, SecretChoice};
 use app_rules::{Command, HoldId, LEVEL_CHECKOUT_QUEUE, Moment, Query, Unit, UserId};
