@@ -864,7 +864,7 @@ export type CheckVideoKey = {
   sale_id: string;
 };
 
-/** Start paying for held seats. The hold is extended by five minutes, once. */
+/** Start paying for held seats. The hold is extended by five minutes, once, and by the wait for the payment page. */
 export type Checkout = {
   /** The ID of the event. */
   event_id: string;
@@ -874,6 +874,42 @@ export type Checkout = {
   hold_id: string;
   /** Further holds of the buyer to pay for in the same order. They are merged into one hold. */
   with?: Array<string>;
+};
+
+/** An event's share of its payment provider's rate limit. */
+export type CheckoutPace = {
+  /** How fast the event's waiting room may admit buyers. The host's rate applies if it is lower. */
+  admissions_per_minute: number;
+  /** How fast payment pages can be opened for the event. */
+  pages_per_minute: number;
+};
+
+/** The status of an event's queue for payment pages. */
+export type CheckoutQueue = {
+  /** At most this many orders come before the named order, or before a new one. Absent if the named order is not waiting. */
+  ahead?: number;
+  /** The time that those orders take while the provider works, in seconds. Absent without `ahead` or `pace`. */
+  estimate_s?: number;
+  /** Absent until the event has had a queue or a waiting room. */
+  pace?: CheckoutPace;
+  /** The number of orders that wait for their payment page. */
+  waiting: number;
+};
+
+/** An order's entry in its event's queue for payment pages. */
+export type CheckoutQueueEntry = {
+  /** Entries are served in the order of their numbers. */
+  number: number;
+  /** When the page was requested. */
+  since: string;
+};
+
+/** Get the status of an event's queue for payment pages. */
+export type CheckoutQueueQuery = {
+  /** The ID of the event. */
+  event_id: string;
+  /** An order of the caller. Only the event's staff may omit it. */
+  order_id?: string | null;
 };
 
 /** Choose price groups for the seats of a hold, and apply a code. An open payment for the hold is closed, and the hold then has a new ID. */
@@ -2552,8 +2588,8 @@ export type LotsSet = {
   lots: Array<number>;
 };
 
-/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. "lot_changed": The description of a lot on which the recipient has a bid was changed. "lot_end_moved": The end of a lot on which the recipient has a bid was moved. "sale_postponed": A sale was postponed. "reserve_met": A reserve was lowered, so the recipient's leading bid now meets it. "passed_lot_offer": A lot that did not reach its reserve is offered to the recipient. "payment_received": The auction house has received part of an invoice. "due_date_moved": An invoice's due date was moved. "bank_account_changed": The bank account for an open invoice was changed. "invoice_corrected": The auction house replaced a paid invoice. "sale_results": A sale has ended; the email lists the results of the recipient's lots. "consignment_changed": The terms of the recipient's consignment were corrected. "statement_issued": A seller's statement was issued. "seller_paid": The auction house has paid the recipient. "lot_awarded": The auction house has recorded the recipient as a lot's buyer. "lot_revoked": A lot is no longer sold to the recipient: it was reopened, or its buyer was corrected. "bid_entered": The auction house has entered a written bid for the recipient. "bid_cancelled": The auction house has undone or withdrawn a bid of the recipient. "lot_result_changed": The result of a lot that the recipient sells has changed. "payment_reversed": A payment no longer counts towards the recipient's invoice. "payout_corrected": A repayment or a reversal was booked on the recipient's account as a seller. */
-export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected" | "lot_changed" | "lot_end_moved" | "sale_postponed" | "reserve_met" | "passed_lot_offer" | "payment_received" | "due_date_moved" | "bank_account_changed" | "invoice_corrected" | "sale_results" | "consignment_changed" | "statement_issued" | "seller_paid" | "lot_awarded" | "lot_revoked" | "bid_entered" | "bid_cancelled" | "lot_result_changed" | "payment_reversed" | "payout_corrected";
+/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. "lot_changed": The description of a lot on which the recipient has a bid was changed. "lot_end_moved": The end of a lot on which the recipient has a bid was moved. "sale_postponed": A sale was postponed. "reserve_met": A reserve was lowered, so the recipient's leading bid now meets it. "passed_lot_offer": A lot that did not reach its reserve is offered to the recipient. "payment_received": The auction house has received part of an invoice. "due_date_moved": An invoice's due date was moved. "bank_account_changed": The bank account for an open invoice was changed. "invoice_corrected": The auction house replaced a paid invoice. "sale_results": A sale has ended; the email lists the results of the recipient's lots. "consignment_changed": The terms of the recipient's consignment were corrected. "statement_issued": A seller's statement was issued. "seller_paid": The auction house has paid the recipient. "lot_awarded": The auction house has recorded the recipient as a lot's buyer. "lot_revoked": A lot is no longer sold to the recipient: it was reopened, or its buyer was corrected. "bid_entered": The auction house has entered a written bid for the recipient. "bid_cancelled": The auction house has undone or withdrawn a bid of the recipient. "lot_result_changed": The result of a lot that the recipient sells has changed. "payment_reversed": A payment no longer counts towards the recipient's invoice. "payout_corrected": A repayment or a reversal was booked on the recipient's account as a seller. "payment_expired": The time to pay for an order is over, and its seats are on sale again. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected" | "lot_changed" | "lot_end_moved" | "sale_postponed" | "reserve_met" | "passed_lot_offer" | "payment_received" | "due_date_moved" | "bank_account_changed" | "invoice_corrected" | "sale_results" | "consignment_changed" | "statement_issued" | "seller_paid" | "lot_awarded" | "lot_revoked" | "bid_entered" | "bid_cancelled" | "lot_result_changed" | "payment_reversed" | "payout_corrected" | "payment_expired";
 
 /** The kinds of goods under the margin scheme (article 226 (14) of the EU VAT directive). "second_hand": Second-hand goods. "works_of_art": Works of art. "antiques": Collector's items and antiques. */
 export type MarginGoods = "second_hand" | "works_of_art" | "antiques";
@@ -3067,6 +3103,8 @@ export type Order = {
   disputes?: Array<Dispute>;
   /** The ID of the event. */
   event_id: string;
+  /** The latest that `pay_until` can become for these seats, through all waits and edits. Only a payment that is pending at a bank may take longer. */
+  final_deadline?: string;
   /** The part of the total that is paid from the buyer's wallet. */
   from_wallet?: Money;
   /** The number of the order's invoice within the event. */
@@ -3075,10 +3113,12 @@ export type Order = {
   order_id: string;
   /** When the checkout started. */
   ordered_at: string;
-  /** The payment deadline, while the buyer can pay. */
+  /** The payment deadline, while the buyer can pay. When the payment page opens, it moves later by the wait for the page. */
   pay_until?: string;
   /** The provider's reference for the payment. */
   payment_reference?: string;
+  /** Present while the order waits for its payment page. `checkout_queue` has its position. */
+  queued?: CheckoutQueueEntry;
   /** Whether the law requires a second receipt when the event takes place. */
   receipt_due?: boolean;
   /** The order's refunds, pending and completed. */
@@ -5916,6 +5956,7 @@ export type VideoKeyChecked = {
 /** A waiting room's public state. */
 export type WaitingRoom = {
   admitted: number;
+  /** During the first minute of admission: the payment provider's pace if that limits the room, and otherwise absent. */
   admitted_last_minute?: number;
   bought: number;
   commitment: string;
@@ -6080,7 +6121,7 @@ export type Whom = Recipient;
 export type Why = AssignmentReason;
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "checkout_queue_full" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
@@ -6158,6 +6199,7 @@ export interface Calls {
   change_buyer: { sent: ChangeBuyer; answer: LotNow };
   check_out: { sent: Checkout; answer: Order };
   check_video_key: { sent: CheckVideoKey; answer: VideoKeyChecked };
+  checkout_queue: { sent: CheckoutQueueQuery; answer: CheckoutQueue };
   choose_prices: { sent: ChoosePrices; answer: HoldPrices };
   close_auction: { sent: {
   auction_id: string;
