@@ -129,11 +129,11 @@ pub(super) async fn run(
     };
     let socket = Socket::new(stream, read, with_envelope(message_bytes_max)).await;
     let connection_id = shared.connections.open(Arc::clone(&outlet), caller);
-    // Revocation or shutdown may have happened while the connection was being set up.
+    // A revocation or a drain may have begun while the connection was being set up.
     if shared.identity.is_revoked(&caller) {
         outlet.end(EndReason::Revoked);
     }
-    if shared.tasks.stopping.is_cancelled() {
+    if shared.tasks.closing.is_cancelled() {
         outlet.end(EndReason::Draining);
     }
     shared.metrics.connections.increment(1.0);
