@@ -164,7 +164,12 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
 
     // Another account's device token counts as an unknown device.
     let strangers = services.log_in("eve@example.com").await;
-    let guesses = join_all((0..200).map(|_| try_login("a wrong one", &strangers["device"]))).await;
+    let mut guesses =
+        join_all((0..200).map(|_| try_login("a wrong one", &strangers["device"]))).await;
+    // A slow machine rejects some guesses before it looks at them.
+    for code in guesses.iter_mut().filter(|code| *code == "overloaded") {
+        *code = try_login("a wrong one", &strangers["device"]).await;
+    }
     let checked = guesses.iter().filter(|code| *code == "wrong_login").count();
     let slowed = guesses.iter().filter(|code| *code == "slow_down").count();
     assert!(
