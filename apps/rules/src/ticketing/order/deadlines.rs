@@ -92,7 +92,9 @@ impl OrderSpace {
         (event_id, hold_id): (EventId, HoldId),
     ) {
         let found = self.order(event_id, hold_id);
-        let Some((number, order)) = found.filter(|_| queues_checkouts(context)) else {
+        // An order of an older feature level has no final deadline, and only its provider's response ends it.
+        let Some((number, order)) = found.filter(|(_, order)| order.final_deadline.is_some())
+        else {
             return;
         };
         let stage = match order.stage {

@@ -154,6 +154,20 @@ fn an_order_from_before_the_upgrade_keeps_its_deadline_through_an_edit() {
 }
 
 #[test]
+fn an_order_from_before_the_upgrade_waits_for_its_provider_after_its_hold_has_expired() {
+    let mut grid = grid_with_seats_at_level(LEVEL_CHECKOUT_QUEUE - 1, 1);
+    let order_id = start(&mut grid, user(1), &[1]).order_id;
+    let opened = open_page(&mut grid, order_id);
+    grid.rules = LEVEL_CHECKOUT_QUEUE;
+    tick(
+        &mut grid,
+        HOLD_MS + CHECKOUT_EXTENSION_MS + PAYMENT_GRACE_MS,
+    );
+    hold(&mut grid, user(2), &[1]).expect("free again");
+    assert_eq!(current_order(&mut grid, order_id), opened);
+}
+
+#[test]
 fn the_queue_is_visible_to_its_buyers_and_staff_and_rejects_checkouts_that_it_would_outlast() {
     let mut grid = grid_with_seats(12);
     set_pace(&mut grid, 1);
