@@ -1,5 +1,7 @@
 //! The `grid load` scenarios that disturb the grid, at a small scale: they run, no request fails, and no write is lost.
 
+use std::time::Instant;
+
 use serde_json::{Value, json};
 
 use crate::support::{Grid, Outcome, person, sample, sigkill, text, wait_for};
@@ -234,7 +236,7 @@ async fn hundreds_of_watchers_reconnect_at_once_with_no_gaps_and_few_queries() {
     ]);
     assert_eq!(watched["connected"], 30, "{watched:#}");
     let queries = async || metric(&grid, "grid_queries_total", "").await;
-    let before = queries().await;
+    let (started, before) = (Instant::now(), queries().await);
     let storm = ["load", "storm", "--watchers=400", "--rate=10", "--calm=1s"];
     let stormed = run(&storm);
     // `ok` means that every watcher received every update exactly once.
@@ -247,8 +249,9 @@ async fn hundreds_of_watchers_reconnect_at_once_with_no_gaps_and_few_queries() {
     assert_eq!(stormed["served_from"], served, "{stormed:#}");
     let query_count = queries().await - before;
     // The readiness probes add nine queries a second.
+    let probes = 9 * started.elapsed().as_secs();
     assert!(
-        query_count < 120,
+        query_count < 90 + probes,
         "400 watchers connected twice, and replicas were queried {query_count} times"
     );
     grid.stop().await;

@@ -1,7 +1,9 @@
 //! A unit's request goes through the outbox, while an operator repairs its service's secret.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use axum::http::{HeaderMap, StatusCode};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::deploy;
@@ -9,16 +11,37 @@ use crate::support::{Grid, jobs, wait_for};
 
 const FEATURES: &[u8] = include_bytes!("../../../testing/modules/features-1.wasm");
 
+static HAS_ARRIVED: AtomicBool = AtomicBool::new(false);
+
 async fn charge(headers: HeaderMap) -> (StatusCode, &'static str) {
+    HAS_ARRIVED.store(true, Ordering::Relaxed);
     match headers.get("x-key").is_some_and(|key| key == "right") {
         true => (StatusCode::OK, r#"{"charge_id":"c1"}"#),
         false => (StatusCode::UNAUTHORIZED, ""),
     }
 }
 
-async fn await_status(grid: &Grid, status: &str) -> Value {
+/// Returns an order whose request has reached the service. On a slow machine, one with a short timeout expires unsent.
+async fn send_payment(grid: &Grid) -> String {
+    for timeout_ms in [1, 3_000, 30_000] {
+        let order = format!("features/order/{timeout_ms}");
+        let input = json!({"amount": 5, "timeout_ms": timeout_ms}).to_string();
+        grid.run(&["call", &order, "pay", "--with", &input]).done();
+        let has_arrived = wait_for("the request arrives or expires", async || {
+            let has_expired = grid.run(&["call", &order, "get"]).json["status"] == "not_done";
+            let has_arrived = HAS_ARRIVED.load(Ordering::Relaxed);
+            (has_arrived || has_expired).then_some(has_arrived)
+        });
+        if has_arrived.await {
+            return order;
+        }
+    }
+    panic!("every request expired unsent");
+}
+
+async fn await_status(grid: &Grid, order: &str, status: &str) -> Value {
     wait_for(&format!("the order is {status}"), async || {
-        let order = grid.run(&["call", "features/order/1", "get"]).json;
+        let order = grid.run(&["call", order, "get"]).json;
         (order["status"] == status).then_some(order)
     })
     .await
@@ -46,13 +69,11 @@ async fn a_request_gets_its_late_answer_once_the_secret_is_corrected() {
         &[&format!("--service=payments={origin}/charges")],
     );
 
-    let input = r#"{"amount":5,"timeout_ms":3000}"#;
-    grid.run(&["call", "features/order/1", "pay", "--with", input])
-        .done();
+    let order = send_payment(&grid).await;
     jobs::await_failing(|arguments| grid.run(arguments), "unit_requests").await;
-    await_status(&grid, "unknown").await;
+    await_status(&grid, &order, "unknown").await;
     std::fs::write(&headers, "X-Key: right").expect("written");
-    assert_eq!(await_status(&grid, "ok").await["late"], true);
+    assert_eq!(await_status(&grid, &order, "ok").await["late"], true);
     jobs::await_repaired(|arguments| grid.run(arguments), "unit_requests").await;
     grid.stop().await;
 }

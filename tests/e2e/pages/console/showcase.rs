@@ -178,6 +178,8 @@ async fn the_showcase_survives_its_scenarios_and_the_console_shows_them() {
         "The autoscaler has grown the grid",
     ))
     .await;
+    // The drain below needs the added nodes, however long the steps before it take.
+    grid.run(&["scale", "set", "--shrink-after-s=3600"]).done();
     see_entities_and_units(&mut page, &grid).await;
     retry_the_failed_payment(&mut page).await;
     let event_id = retry_a_dead_letter(&mut page, &grid).await;
