@@ -1,4 +1,4 @@
-//! Hashes passwords one at a time on a dedicated low-priority thread, so that logins never delay bids.
+//! Hashes passwords one at a time on a dedicated low-priority thread, so that bids go before logins.
 
 use std::sync::OnceLock;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -10,9 +10,9 @@ use tokio::sync::oneshot;
 const WAITING_MAX: usize = 64;
 /// The retry delay after `overloaded`.
 const RETRY_AFTER_MS: u64 = 2_000;
-/// The lowest priority that a thread can have.
+/// Gives the thread a tenth of a busy core. With the lowest priority it gets 1.5 %, and logins time out during an on-sale.
 #[cfg(target_os = "linux")]
-const NICE: i32 = 19;
+const NICE: i32 = 10;
 
 type Job = Box<dyn FnOnce() + Send>;
 
