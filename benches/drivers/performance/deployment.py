@@ -59,10 +59,11 @@ class Deployment:
         self._described = json.loads((data / "grid.json").read_text())
         self.plain_urls = [f"http://127.0.0.1:{node['gateway_port']}" for node in self._described["nodes"]]
         self.plain_url = self.plain_urls[0]
-        pid_file = data / "postgres/data/postmaster.pid"
-        if has_database and not pid_file.exists():
-            raise SystemExit("the grid has started no PostgreSQL server: apt-get install postgresql")
-        self.postmaster = int(pid_file.read_text().split()[0]) if has_database else None
+        self.postmaster: int | None = None
+        if has_database:
+            # The grid is ready before PostgreSQL has started.
+            self.await_sql()
+            self.postmaster = int((data / "postgres/data/postmaster.pid").read_text().split()[0])
 
     def load_command(self, *words: str) -> list[str]:
         command = [generator(), "--json", f"--data-dir={self.data}"]
@@ -139,7 +140,7 @@ def deployed(
         with output.open("w") as stdout, log.open("w") as stderr:
             up = subprocess.Popen(command, stdout=stdout, stderr=stderr, process_group=0, text=True)
         with ended(up):
-            deployment = Deployment(program, data, ready_document(up, output, log)["tls_gateways"], has_database)
-            if has_database:
-                deployment.await_sql()
-            yield deployment
+            ready = ready_document(up, output, log)
+            if has_database and (ready.get("database") or {}).get("source") != "private":
+                raise SystemExit("the grid has started no PostgreSQL server: apt-get install postgresql")
+            yield Deployment(program, data, ready["tls_gateways"], has_database)
