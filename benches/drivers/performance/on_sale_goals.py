@@ -46,6 +46,7 @@ def correctness(run: Any) -> list[Row]:
         Row("buyers with tickets", ends.get("paid", 0), least=1),
         Row("buyers who paid and have none", run["crowd"]["without_tickets"], most=0),
         Row("visits that ended with an error", ends.get("failed", 0), most=0),
+        Row("requests that buyers had to repeat themselves", run["crowd"]["missed_deadlines"]),
         Row("differences between provider, grid and SQL", len(run["settled"]["differences"]), most=0),
         Row("comparisons with SQL", run["settled"]["sql"], least=1),
         Row("calls that the provider does not simulate", run["provider"].get("unknown", 0), most=0),

@@ -9,7 +9,7 @@ use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
 use super::meter::Meter;
-use crate::harness::session::{GatewayAddresses, may_be_applied};
+use crate::harness::session::{GatewayAddresses, RETRY_AFTER_MAX, may_be_applied};
 use crate::harness::wire::HoldReply;
 
 /// Due requests are sent in batches at this interval, so that thousands of connections cost little CPU.
@@ -18,8 +18,6 @@ const TICK: Duration = Duration::from_millis(20);
 const CLOSED_IN_FLIGHT: usize = 2;
 /// The pause before a retry or a reconnect.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// The cap on the retry delay that a gateway requests.
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(5);
 /// How long to wait for the last responses of a phase.
 const DRAIN_WAIT: Duration = Duration::from_secs(10);
 
@@ -300,7 +298,9 @@ impl Connection {
                 false => self.backing_off.push((now + wait, seat_index)),
             }
         } else if code.is_retryable() {
-            self.backing_off.push((now + RETRY_PAUSE, seat_index));
+            let requested = retry_after.filter(|_| is_overload && !self.is_impatient);
+            let wait = requested.unwrap_or(RETRY_PAUSE).min(RETRY_AFTER_MAX);
+            self.backing_off.push((now + wait, seat_index));
         } else {
             // The seat's state is unknown, so stop using it. After a failed release the hold is gone, and the seat can be held
             // again.

@@ -78,6 +78,7 @@ impl Buyer {
             end,
             ended_at: self.shared.first_arrival.elapsed(),
             connection_retries: self.tab.network.failures,
+            missed_deadlines: self.tab.network.missed_deadlines,
             requests: self.tab.network.requests,
             ..self.outcome
         })

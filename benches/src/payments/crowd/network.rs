@@ -28,11 +28,41 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF_FIRST: Duration = Duration::from_millis(300);
 const BACKOFF_MAX: Duration = Duration::from_secs(15);
+/// The pages' `overloadWaitMs`.
+const OVERLOAD_WAIT: Duration = Duration::from_secs(60);
+/// How soon a person repeats a request that the page has given up.
+const CLICK_AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// About five minutes of backoff.
 const ATTEMPTS_MAX: u32 = 32;
 const READ_BUFFER_BYTES: usize = 4_096;
 
 pub(super) type WebSocket = WebSocketStream<Either<TcpStream, Box<TlsStream<TcpStream>>>>;
+
+/// When a page stops retrying a request.
+pub(super) struct Deadline {
+    until: Instant,
+    /// The rest of [`OVERLOAD_WAIT`].
+    spare: Duration,
+}
+
+impl Default for Deadline {
+    fn default() -> Self {
+        Self {
+            until: Instant::now() + REQUEST_TIMEOUT,
+            spare: OVERLOAD_WAIT,
+        }
+    }
+}
+
+impl Deadline {
+    fn allows_retry(&mut self, now: Instant, pause: Duration, is_overloaded: bool) -> bool {
+        if is_overloaded && pause < self.spare {
+            self.spare -= pause;
+            self.until += pause;
+        }
+        now + pause < self.until
+    }
+}
 
 struct Cached {
     fresh_until: Instant,
@@ -73,6 +103,7 @@ pub(super) struct Network {
     pub(super) requests: usize,
     /// Failed connection attempts, and lost connections.
     pub(super) failures: usize,
+    pub(super) missed_deadlines: usize,
 }
 
 impl Network {
@@ -86,6 +117,7 @@ impl Network {
             identity: None,
             requests: 0,
             failures: 0,
+            missed_deadlines: 0,
         }
     }
 
@@ -94,6 +126,23 @@ impl Network {
             .saturating_mul(2_u32.saturating_pow(attempt))
             .min(BACKOFF_MAX);
         ceiling.mul_f64(0.5 + self.random.fraction() / 2.0)
+    }
+
+    /// The page retries after `pause` until the deadline. Then it shows an error, and the buyer tries again.
+    pub(super) fn retry_pause(
+        &mut self,
+        deadline: &mut Deadline,
+        pause: Duration,
+        is_overloaded: bool,
+    ) -> Duration {
+        if deadline.allows_retry(Instant::now(), pause, is_overloaded) {
+            return pause;
+        }
+        self.missed_deadlines += 1;
+        let pause = pause.max(CLICK_AGAIN_AFTER);
+        *deadline = Deadline::default();
+        deadline.until += pause;
+        pause
     }
 
     pub(super) fn fail_over(&mut self) {
@@ -140,7 +189,7 @@ impl Network {
                 .get(path)
                 .is_none_or(|cached| cached.fresh_until <= now)
         });
-        let mut last_body = Bytes::new();
+        let (mut last_body, mut deadline) = (Bytes::new(), Deadline::default());
         for attempt in 0..ATTEMPTS_MAX {
             self.requests += paths.len();
             let mut sending = Vec::new();
@@ -152,7 +201,8 @@ impl Network {
                 ));
             }
             let responses = join_all(sending).await;
-            let (mut pause, mut has_failed) = (self.backoff(attempt), false);
+            let mut requested: Option<Duration> = None;
+            let (mut has_failed, mut is_overloaded) = (false, false);
             for (path, response) in std::mem::take(&mut paths).into_iter().zip(responses) {
                 let Ok(Ok(response)) = response else {
                     has_failed = true;
@@ -161,7 +211,14 @@ impl Network {
                 };
                 let status = response.status().as_u16();
                 if matches!(status, 429 | 502..=504) {
-                    pause = retry_after(&response).unwrap_or(pause);
+                    // A proxy's error is not JSON.
+                    let problem: Value =
+                        serde_json::from_slice(response.body()).unwrap_or_default();
+                    is_overloaded |= problem["code"] == "overloaded";
+                    let exact = problem["retry_after_ms"]
+                        .as_u64()
+                        .map(Duration::from_millis);
+                    requested = requested.max(exact.or_else(|| retry_after(&response)));
                     paths.push(path);
                     continue;
                 }
@@ -181,7 +238,8 @@ impl Network {
             if has_failed {
                 self.fail_over();
             }
-            sleep(pause).await;
+            let pause = requested.unwrap_or_else(|| self.backoff(attempt));
+            sleep(self.retry_pause(&mut deadline, pause, is_overloaded)).await;
         }
         anyhow::bail!("{method} {} failed {ATTEMPTS_MAX} times", paths.join(" "))
     }
@@ -239,5 +297,24 @@ impl Network {
         let config = WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES);
         let (socket, _) = client_async_with_config(request, stream, Some(config)).await?;
         Ok(Box::new(socket))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_overload_extends_a_deadline_and_by_less_than_a_minute() {
+        let pause = Duration::from_secs(10);
+        for (is_overloaded, expected) in [(false, 1), (true, 6)] {
+            let mut deadline = Deadline::default();
+            let start = deadline.until - REQUEST_TIMEOUT;
+            let mut retries = 0_u32;
+            while deadline.allows_retry(start + pause * retries, pause, is_overloaded) {
+                retries += 1;
+            }
+            assert_eq!(retries, expected);
+        }
     }
 }

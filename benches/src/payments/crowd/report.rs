@@ -22,6 +22,7 @@ pub(super) struct BuyerOutcome {
     pub(super) seats: usize,
     pub(super) requests: usize,
     pub(super) connection_retries: usize,
+    pub(super) missed_deadlines: usize,
     pub(super) connected_at: Option<Duration>,
     pub(super) ended_at: Duration,
     pub(super) connect: Option<Duration>,
@@ -37,6 +38,8 @@ pub(crate) struct CrowdReport {
     connected_in_s: f64,
     /// Failed connection attempts, and lost connections.
     connection_retries: usize,
+    /// Requests that a page would have stopped retrying, and that the buyer repeated.
+    missed_deadlines: usize,
     /// HTTP requests and WebSocket messages.
     requests: usize,
     /// The time from a buyer's arrival until the first page is loaded and subscribed.
@@ -87,6 +90,10 @@ impl CrowdReport {
             connection_retries: outcomes
                 .iter()
                 .map(|outcome| outcome.connection_retries)
+                .sum(),
+            missed_deadlines: outcomes
+                .iter()
+                .map(|outcome| outcome.missed_deadlines)
                 .sum(),
             requests: outcomes.iter().map(|outcome| outcome.requests).sum(),
             connect: of(|outcome| outcome.connect),

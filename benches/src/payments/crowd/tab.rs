@@ -8,12 +8,12 @@ use hyper::Method;
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
-use spacegrid_client::Incoming;
+use spacegrid_client::{Code, Incoming};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tokio_tungstenite::tungstenite::Message;
 
 use super::STEP_TIMEOUT;
-use super::network::{Network, WebSocket};
+use super::network::{Deadline, Network, WebSocket};
 use super::visit::{Action, SEATS_TOPIC, Step, Visit, fill};
 
 const PING_INTERVAL: Duration = Duration::from_secs(20);
@@ -78,6 +78,8 @@ struct Pending {
     epoch: Option<String>,
     send_at: Option<Instant>,
     rejections: u32,
+    /// Applies to calls. A page retries a subscription for as long as it is open.
+    deadline: Deadline,
 }
 
 impl Pending {
@@ -296,7 +298,14 @@ impl Tab {
             ) if code.is_retryable() => {
                 let pending = &mut self.pending[index];
                 let backoff = self.network.backoff(pending.rejections);
-                pending.send_at = Some(Instant::now() + retry_after.unwrap_or(backoff));
+                let mut pause = retry_after.unwrap_or(backoff);
+                if pending.topic.is_none() {
+                    let is_overloaded = matches!(code, Code::Overloaded);
+                    pause = self
+                        .network
+                        .retry_pause(&mut pending.deadline, pause, is_overloaded);
+                }
+                pending.send_at = Some(Instant::now() + pause);
                 pending.rejections += 1;
                 Ok(None)
             }
