@@ -8,6 +8,7 @@ import resource
 import shutil
 import subprocess
 import sys
+import traceback
 from pathlib import Path
 
 from compare_spaces import positive
@@ -15,7 +16,15 @@ from results import say
 
 from .deployment import generator
 from .goals import goals_text
-from .on_sale_goals import ON_SALE_PAGE, ON_SALE_PARTS, missed_goals, on_sale_text, rows_text, write_on_sale_page
+from .on_sale_goals import (
+    ON_SALE_PAGE,
+    ON_SALE_PARTS,
+    missed_goals,
+    on_sale_text,
+    part_text,
+    rows_text,
+    write_on_sale_page,
+)
 from .page import PAGE, provenance, write_page
 from .parts import MODERATE, PARTS, PEER_ROUNDS_MAX, configured
 from .sale import Sale, costs_text, run_sale
@@ -46,9 +55,10 @@ def command_line() -> argparse.ArgumentParser:
     add("--no-page", action="store_true", help="leave the page as it is")
     add("--attach", metavar="COMMAND", help="`run` starts it after the warm-up, with $NODES, $POSTMASTER and $DATA")
     add("--minutes", type=float, default=14, metavar="N", help="of `confirm` and `confirm-open` [%(default)s]")
+    add("--leave-within", type=int, metavar="SECONDS", help="a crowd's buyers abandon no payment after this time")
     for name, default, text in (
         ("pairs", 5, f"runs of each side; the last three parts make at most {PEER_ROUNDS_MAX}"),
-        ("seconds", None, "of each run in a pair [2 to 60, by part]"),
+        ("seconds", None, "of each run in a pair, or of a crowd's minute [2 to 60, by part]"),
         ("probe-seconds", 20, "of each probe in a search"),
         ("guess", 5000, "the first rate of `search`"),
         ("before-guess", 3000, "the first rate of `search-before`"),
@@ -121,9 +131,16 @@ def main() -> None:
         options.current = name
         try:
             PARTS[name].measure(options)
+            if name in ON_SALE_PARTS and name != options.parts[-1]:
+                measured, _ = read_results(options.results)
+                if name in measured:
+                    say(part_text(name, measured[name]))
         except (SystemExit, subprocess.SubprocessError, OSError) as error:
             say(str(error))
             problems.append(f"{name} failed: see above, and run it again")
+        except (ArithmeticError, LookupError, TypeError, ValueError):
+            traceback.print_exc()
+            problems.append(f"{name} met an unexpected report: see above")
     results, conflicts = read_results(options.results)
     if "buyers" in results.get("crowd", {}).get("settings", {}):
         del results["crowd"]

@@ -36,6 +36,10 @@ def serving(server: BaseServer) -> Iterator[None]:
 def run_crowd(program: str, venue: str, arguments: str, *options: str, idle_s: float = 10, outage_s: int = 0) -> Any:
     """`options` are for `grid up`. The provider is down for `outage_s`, from twice that time on."""
     stripe, mail = Stripe(), MailSink()
+
+    def status() -> str:
+        return f"{stripe.status()}; {len(mail.received_at)} emails"
+
     with (
         scratch_directory() as directory,
         serving(stripe),
@@ -44,8 +48,9 @@ def run_crowd(program: str, venue: str, arguments: str, *options: str, idle_s: f
     ):
         stripe.gateways = grid.plain_urls
         event = grid.grid.gateways.said("import", "venue", venue)["event_id"]
-        command = grid.load_command("crowd", f"--event={event}", f"--provider={stripe.url}", *arguments.split())
-        with stepwise(command) as (steps, run):
+        words = ["crowd", f"--event={event}", f"--provider={stripe.url}", *arguments.split()]
+        with stepwise(grid, *words, status=status) as (steps, run):
+            run["pages_at"] = stripe.pages_at
             grid.await_sql()
             meter = UsageMeter(grid)
             idle = meter.read()
@@ -55,6 +60,7 @@ def run_crowd(program: str, venue: str, arguments: str, *options: str, idle_s: f
             say(f"    on sale at {grid.plain_url}/event/{steps.event_id()}")
             steps.go()
             steps.wait("ended", RUN_TIMEOUT_S)
+            say(f"    the visits ended as {run['crowd']['ends']}")
             if "--kill-busiest-after" not in arguments:
                 while mail.received_at and time.monotonic() - mail.received_at[-1] < MAIL_QUIET_S:
                     time.sleep(MAIL_QUIET_S / 4)
@@ -64,6 +70,7 @@ def run_crowd(program: str, venue: str, arguments: str, *options: str, idle_s: f
                 run["nodes_s"] = end.nodes_s - start.nodes_s
                 run["idle_s"] = (start.nodes_s - idle.nodes_s) / (start.at_s - idle.at_s) * (end.at_s - start.at_s)
                 run["threads_s"] = {name: ns / 1e9 for name, ns in (end.thread_ns - start.thread_ns).most_common()}
+    run["settled"] = run["settled"] or {"differences": [run["check_error"]], "sql": False, "seats_sold": 0}
     for problem in run["crowd"]["errors"] + run["settled"]["differences"]:
         say(f"    {problem}")
-    return run | {"provider": dict(stripe.counts), "pages_at": stripe.pages_at, "emails": len(mail.received_at)}
+    return run | {"provider": dict(stripe.counts), "emails": len(mail.received_at)}

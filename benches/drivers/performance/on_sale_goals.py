@@ -139,6 +139,7 @@ def overload(part: Any) -> list[Row]:
     capacity, obeying, normal_s = run["capacity"]["succeeded_per_s"], run["obeying"], run["calm"]["afterwards"]["p95_s"]
     rows = [
         Row("clients", part["settings"]["clients"], least=12_000),
+        Row("clients that failed", sum(own["failed_clients"] for own in run.values()), most=0),
         Row("capacity, requests/s", capacity),
         Row("successes, % of the capacity", 100 * obeying["succeeded_per_s"] / capacity, least=80),
         Row("rejections", obeying["rejection"]["count"], least=1),
@@ -186,10 +187,16 @@ def rows_text(title: str, rows: list[Row]) -> str:
     return table([f"`{title}`", "measured", "goal"], [row.cells() for row in rows])
 
 
+def part_text(name: str, part: Any) -> str:
+    """Names a crowd's arguments, so that a shortened run cannot pass for a whole one."""
+    text, arguments = rows_text(name, ON_SALE_PARTS[name](part)), part["settings"].get("arguments")
+    return f"{text}\n\nMeasured with `{arguments}`." if arguments else text
+
+
 def on_sale_text(results: Results) -> str:
     return "\n\n".join(
-        rows_text(name, rows(results[name])) if name in results else f"The part `{name}` is not measured."
-        for name, rows in ON_SALE_PARTS.items()
+        part_text(name, results[name]) if name in results else f"The part `{name}` is not measured."
+        for name in ON_SALE_PARTS
     )
 
 

@@ -16,7 +16,7 @@ from microservices.process_tree import frozen
 from results import say
 
 from .deployment import Deployment, deployed, fetch
-from .sale import stepwise
+from .sale import saved_on_failure, stepwise
 
 # Of all nodes together.
 CORES = 0.5
@@ -73,7 +73,7 @@ def surge(grid: Deployment, cores: float, arguments: str) -> dict[str, Any]:
     say(f"    surge {arguments}")
     probes: list[tuple[float, bool]] = []
     probing = [partial(probe, url + path, probes) for url in grid.plain_urls for path in ("/health", "/ready")]
-    with stepwise(grid.load_command("surge", *arguments.split())) as (steps, run):
+    with stepwise(grid, "surge", *arguments.split()) as (steps, run):
         if grid.postmaster:
             grid.await_sql()
         terms = grid.terms()
@@ -84,15 +84,17 @@ def surge(grid: Deployment, cores: float, arguments: str) -> dict[str, Any]:
             steps.wait("ended")
         run["cores"] = (used_s(grid.nodes) - used) / (time.monotonic() - began)
         run["elections"] = grid.terms() - terms
+    times = ", ".join(f"{name} {run[name]['p99_s']:.2f} s" for name in ("rejection", "confirmation", "afterwards"))
+    say(f"    {run['succeeded_per_s']:,.0f} successes/s, {run['elections']} elections; at p99 {times}")
     return run | {"slowest_probe_s": max(probes)[0], "failed_probes": sum(not is_ok for _, is_ok in probes)}
 
 
 def run_overload(program: str, venue: str, clients: int, seconds: int) -> dict[str, Any]:
-    with deployed(program) as grid:
+    with saved_on_failure() as runs, deployed(program) as grid:
         grid.grid.gateways.said("import", "venue", venue)
-        calm = surge(grid, CORES, "--connections=1 --rate=10 --duration=5s")
-        capacity = surge(grid, CORES, f"--connections={CAPACITY_CLIENTS} --duration={seconds}s")
+        runs["calm"] = surge(grid, CORES, "--connections=1 --rate=10 --duration=5s")
+        capacity = runs["capacity"] = surge(grid, CORES, f"--connections={CAPACITY_CLIENTS} --duration={seconds}s")
         load = f"--connections={clients} --rate={DEMAND * capacity['succeeded_per_s']:.0f} --duration={seconds}s"
-        obeying = surge(grid, CORES, load)
-        ignoring = surge(grid, CORES, f"{load} --ignore-retry-after")
-    return {"calm": calm, "capacity": capacity, "obeying": obeying, "ignoring": ignoring}
+        runs["obeying"] = surge(grid, CORES, load)
+        runs["ignoring"] = surge(grid, CORES, f"{load} --ignore-retry-after")
+    return runs

@@ -42,11 +42,10 @@ MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, 
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
 SHORT_RUN_S = 3
 PEER_ROUNDS_MAX = 3
-CROWD_FAULTS = "--give-up-after=5m --kill-busiest-after=90s"
-OUTAGE_S = 60
+MINUTE_S = 60
 # Well below the provider's limit, so that neither build queues.
-PURCHASES = "--buyers=1800 --connect-within=120s --baskets=0 --declines=0 --leave=0"
-ARRIVALS = "--buyers=6000 --room-rate=1 --give-up-after=60s --buying-time=1s --leave=0"
+PURCHASES_PER_S = 15
+ARRIVALS_PER_S = 100
 # Few holds are paid, so that the seats last.
 WATCHED = WatchedSale(rate=2000, seconds=30, connections=1000, watchers=5000, purchases=0, paying=10)
 
@@ -134,19 +133,41 @@ def security(options: Namespace) -> None:
     sales_in_pairs(options, {OURS: sale, "plain": replace(sale, secure=False)}, options.pairs)
 
 
-def crowd(arguments: str, outage_s: int, options: Namespace) -> None:
-    if "--buyers" not in arguments:
-        arguments += f" --buyers={options.buyers}"
+def record_crowd(options: Namespace, arguments: str, outage_s: int = 0) -> None:
     run = partial(run_crowd, os.environ[OURS], VENUE, arguments, outage_s=outage_s)
     record(options.current, options, [OURS], {"arguments": arguments}).alternate({OURS: run}, 1)
 
 
+def crowd(options: Namespace, *, has_faults: bool = False, has_room: bool = True) -> None:
+    minute_s = options.seconds or MINUTE_S
+    words = [f"--buyers={math.ceil(options.buyers * minute_s / MINUTE_S)}"]
+    words += [f"--connect-within={minute_s}s", f"--buying-time={minute_s}s"]
+    words += [] if has_room else ["--room-rate=0"]
+    words += [f"--kill-busiest-after={1500 * minute_s}ms"] if has_faults else []
+    words += [f"--give-up-after={5 * minute_s}s"] if has_faults or options.seconds else []
+    # Abandoned seats return after seven minutes, however short the run is.
+    if options.leave_within:
+        words += [f"--leave-within={options.leave_within}s"]
+    elif options.leave_within == 0 or options.seconds:
+        words += ["--leave=0"]
+    record_crowd(options, " ".join(words), minute_s if has_faults else 0)
+
+
+def arrivals(options: Namespace) -> None:
+    seconds = options.seconds or MINUTE_S
+    arguments = f"--buyers={ARRIVALS_PER_S * seconds} --connect-within={seconds}s --give-up-after={seconds}s"
+    record_crowd(options, f"{arguments} --room-rate=1 --buying-time=1s --leave=0")
+
+
 def purchase(options: Namespace) -> None:
-    visits = {OURS: "benches/visits/pages.txt", RELEASED: "benches/visits/d99df7a.txt"}
+    minute_s = options.seconds or MINUTE_S
+    arguments = f"--buyers={PURCHASES_PER_S * 2 * minute_s} --connect-within={2 * minute_s}s --buying-time={minute_s}s"
+    arguments += f" --give-up-after={5 * minute_s}s --baskets=0 --declines=0 --leave=0"
+    visits = {RELEASED: "benches/visits/d99df7a.txt", OURS: "benches/visits/pages.txt"}
     sides: dict[str, Callable[[], Any]] = {
-        side: partial(run_crowd, os.environ[side], VENUE, f"{PURCHASES} --visit={visits[side]}") for side in visits
+        side: partial(run_crowd, os.environ[side], VENUE, f"{arguments} --visit={visits[side]}") for side in visits
     }
-    settings = {"arguments": PURCHASES, "visits": [sha256(visit) for visit in visits.values()]}
+    settings = {"arguments": arguments, "visits": [sha256(visit) for visit in visits.values()]}
     record("purchase", options, sides, settings).alternate(sides, options.pairs)
 
 
@@ -254,11 +275,11 @@ PARTS = {
     "one-sale": Part("costs and latency at a moderate rate", partial(moderate, 1), (BEFORE,)),
     "hundred-sales": Part("the same in a hundred on-sales", partial(moderate, 100), (BEFORE,)),
     "security": Part("tokens and TLS against neither, on open connections", security),
-    "crowd": Part("--buyers arrive within a minute, and buy an arena", partial(crowd, "", 0)),
-    "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, CROWD_FAULTS, OUTAGE_S)),
-    "crowd-no-room": Part("the same without a room", partial(crowd, f"{CROWD_FAULTS} --room-rate=0", OUTAGE_S)),
+    "crowd": Part("--buyers arrive within a minute, and buy an arena", crowd),
+    "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, has_faults=True)),
+    "crowd-no-room": Part("the same without a room", partial(crowd, has_faults=True, has_room=False)),
     "purchase": Part("the cost of a whole purchase, beside d99df7a", purchase, (RELEASED,)),
-    "arrivals": Part("the cost of joining a waiting room", partial(crowd, ARRIVALS, 0)),
+    "arrivals": Part("the cost of joining a waiting room", arrivals),
     "overload": Part("three times the capacity of capped nodes", overload),
     "seat-maps": Part("the traffic and age of 5,000 seat maps", seat_maps),
     "saturated": Part("holds and bids beside bare Redis", partial(saturated, [BEFORE, OURS]), (BEFORE, "REDIS")),

@@ -7,9 +7,10 @@ import os
 import select
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from tempfile import NamedTemporaryFile
 from typing import Any
 
 from grid_servers import IDEMPOTENCY_LIFETIME_S
@@ -18,12 +19,14 @@ from runs import PATIENCE_S, ended
 from tables import table
 
 from .deployment import Deployment, deployed
+from .progress import progress
 from .usage import Usage, UsageMeter
 
 SAMPLE_INTERVAL_S = 1
 # Metrics cost the nodes more than /proc does, so a run reads them only once idempotency records expire.
 RECORDS_EVERY_SAMPLES = 15
 SET_UP_TIMEOUT_S = 1800
+CHECK_PROGRESS_S = 15
 SEATS_ON_SALE = 100_000
 EVENT_SEATS_MIN, EVENT_SEATS_MAX = 1000, 50_000
 
@@ -67,9 +70,21 @@ class WatchedSale(Sale):
 class Steps:
     """Follows the phases that the load generator announces with --stepwise."""
 
-    def __init__(self, process: subprocess.Popen[str]) -> None:
+    def __init__(self, process: subprocess.Popen[str], run: dict[str, Any]) -> None:
         assert process.stdin and process.stderr
         self._input, self._errors, self._received = process.stdin, process.stderr.fileno(), "\n"
+        self._run, self._partial_line = run, b""
+
+    def _receive(self, chunk: bytes) -> None:
+        *lines, self._partial_line = (self._partial_line + chunk).split(b"\n")
+        for line in (line.decode(errors="replace") for line in lines):
+            word, _, rest = line.partition(" ")
+            if word == "figures":
+                self._run.update(json.loads(rest))
+            elif word in ("created", "started", "ended"):
+                self._received += f"{line}\n"
+            else:
+                say(f"    {line}")
 
     def until(self, phase: str, timeout_s: float) -> Iterator[None]:
         """Yields at every sample interval until the phase begins."""
@@ -80,7 +95,7 @@ class Steps:
             if not select.select([self._errors], [], [], SAMPLE_INTERVAL_S)[0]:
                 yield
             elif chunk := os.read(self._errors, 4096):
-                self._received += chunk.decode(errors="replace")
+                self._receive(chunk)
             else:
                 raise EOFError(self._received)
 
@@ -96,21 +111,47 @@ class Steps:
 
 
 @contextmanager
-def stepwise(command: list[str]) -> Iterator[tuple[Steps, dict[str, Any]]]:
-    """Yields at the phase `created`. Afterwards the dictionary also has the report, even if its `ok` is false."""
-    pipe = subprocess.PIPE
+def saved_on_failure() -> Iterator[dict[str, Any]]:
+    """An unfinished run is not a result, but its figures may have taken half an hour."""
     run: dict[str, Any] = {}
-    with ended(subprocess.Popen([*command, "--stepwise"], stdin=pipe, stdout=pipe, stderr=pipe, text=True)) as load:
-        steps = Steps(load)
+    try:
+        yield run
+    except BaseException:
+        if run:
+            with NamedTemporaryFile("w", prefix="unfinished-run.", suffix=".json", delete=False) as file:
+                file.write(json.dumps(run))
+            say(f"    the figures so far are in {file.name}")
+        raise
+
+
+@contextmanager
+def stepwise(grid: Deployment, *words: str, status: Callable[[], str] = str) -> Iterator[tuple[Steps, dict[str, Any]]]:
+    """Yields at the phase `created`. Afterwards the dictionary also has the report, even if its `ok` is false."""
+    pipe, command = subprocess.PIPE, [*grid.load_command(*words), "--stepwise"]
+    with (
+        saved_on_failure() as run,
+        ended(subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True)) as load,
+    ):
+        steps = Steps(load, run)
         try:
             steps.wait("created")
-            yield steps, run
+            with progress(grid, load.pid, status) as used_s:
+                run["processor_s"] = used_s
+                yield steps, run
         except EOFError as errors:
             raise SystemExit(f"this failed: {' '.join(command)}{errors}{load.communicate()[0]}") from None
-        output, messages = load.communicate("go\n", SET_UP_TIMEOUT_S)
-    if load.returncode and not output.startswith('{"ok":false'):
-        raise SystemExit(f"this ended with {load.returncode}: {' '.join(command)}\n{messages}{output}")
-    run.update(json.JSONDecoder().raw_decode(output)[0])
+        steps.go()
+        for _ in range(SET_UP_TIMEOUT_S // CHECK_PROGRESS_S):
+            try:
+                output, messages = load.communicate(timeout=CHECK_PROGRESS_S)
+                break
+            except subprocess.TimeoutExpired:
+                say(f"    waiting for the check. {status()}")
+        else:
+            raise SystemExit(f"the check has not ended in {SET_UP_TIMEOUT_S} s: {' '.join(command)}")
+        if load.returncode and not output.startswith('{"ok":false'):
+            raise SystemExit(f"this ended with {load.returncode}: {' '.join(command)}\n{messages}{output}")
+        run.update(json.JSONDecoder().raw_decode(output)[0])
 
 
 @contextmanager
@@ -132,7 +173,7 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
     has_sql_costs = sale.database and not is_probe
     with (
         deployed(program, is_secure=sale.secure, has_database=sale.database) as grid,
-        stepwise(grid.load_command(*sale.arguments())) as (steps, run),
+        stepwise(grid, *sale.arguments()) as (steps, run),
     ):
         meter, records = UsageMeter(grid), []
         if sale.database:

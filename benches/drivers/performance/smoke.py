@@ -34,12 +34,13 @@ def smoke(program: str) -> list[Row]:
         crowd = run_crowd(program, str(venue), CROWD, "--partitions=2", idle_s=0.01)
         with deployed(program, "--partitions=2", has_database=False) as grid:
             grid.grid.gateways.said("import", "venue", str(venue))
-            surge(grid, os.cpu_count() or 1, "--connections=4 --rate=20 --duration=1s")
-            with stepwise(grid.load_command(*SEAT_MAPS.split(), "--paying=100", "--no-check")) as (steps, maps):
+            surged = surge(grid, os.cpu_count() or 1, "--connections=4 --rate=20 --duration=1s")
+            with stepwise(grid, *SEAT_MAPS.split(), "--paying=100", "--no-check") as (steps, maps):
                 steps.go()
                 steps.wait("ended")
     return [
         *correctness(crowd),
+        Row("failed clients of a surge", surged["failed_clients"], most=0),
         Row("seats sold after each buyer removed one", crowd["settled"]["seats_sold"], least=BUYERS),
         Row("sold seats that a compact map never showed", maps["seat_map_age"]["missed"], most=0),
     ]

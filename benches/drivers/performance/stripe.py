@@ -98,6 +98,11 @@ secret_key_file = "{directory}/stripe.key"
 webhook_secret_file = "{directory}/webhook.key"
 """
 
+    def status(self) -> str:
+        with self.lock:
+            pages = Counter(session["status"] for session in self._sessions.values())
+            return f"Pages: {dict(pages)}; {self.counts['rate limited']} calls over the limits"
+
     def outage_left_s(self) -> float:
         now, (start, end) = time.time(), self.outage
         return end - now if start <= now < end else 0

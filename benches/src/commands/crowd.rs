@@ -20,7 +20,7 @@ use crate::harness::fault::{Fault, KillRecord};
 use crate::harness::identity;
 use crate::harness::steps::Steps;
 use crate::payments::crowd::visit::{PAGES, Visit};
-use crate::payments::crowd::{Behaviour, CrowdPlan, CrowdReport, Shopping};
+use crate::payments::crowd::{Behaviour, CrowdPlan, CrowdReport, PROGRESS_INTERVAL, Shopping};
 use crate::payments::{Provider, Reconciliation};
 use crate::seat_map::SeatMap;
 use crate::ticketing::venue::{EventView, create};
@@ -29,6 +29,8 @@ const HOLD_S: u64 = 120;
 /// A pass outlasts the seats of a buyer who leaves, so that the next buyer finds them free.
 const PASS_S: u64 = HOLD_S + PAYING_S + 30;
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+/// An overloaded gateway may close the connection that asks for the leader.
+const KILL_ATTEMPTS_MAX: u32 = 10;
 
 /// `grid load crowd`
 #[derive(Debug, Args)]
@@ -66,6 +68,9 @@ pub(crate) struct CrowdArgs {
     /// Share of buyers who abandon the payment page; the run waits about seven minutes for their seats
     #[arg(long, value_name = "PERCENT", default_value_t = 10, value_parser = percent())]
     leave: u8,
+    /// Buyers abandon the payment page only for this long after the start, which shortens the end of the sale [default: always]
+    #[arg(long, value_name = "DURATION")]
+    leave_within: Option<SignedDuration>,
     /// The requests of another build's pages, as in benches/visits/ [default: this build's]
     #[arg(long, value_name = "FILE")]
     visit: Option<PathBuf>,
@@ -84,6 +89,7 @@ struct RoomSample {
     /// Unix time, for a comparison with the provider's records.
     #[serde(default)]
     at_ms: i64,
+    unsold: u32,
     waiting: u32,
     admitted: u32,
     passes_open: u32,
@@ -97,6 +103,8 @@ struct Report {
     room: Vec<RoomSample>,
     killed: Option<KillRecord>,
     settled: Option<Reconciliation>,
+    /// Why the comparison could not be made.
+    check_error: Option<String>,
 }
 
 pub(super) async fn run(context: &Context, args: &CrowdArgs) -> anyhow::Result<()> {
@@ -117,7 +125,7 @@ pub(super) async fn run(context: &Context, args: &CrowdArgs) -> anyhow::Result<(
     steps.pause_at(&format!("created {event_id}")).await?;
     let kill = Box::pin(async {
         match &fault {
-            Some(fault) => fault.inject(Instant::now()).await,
+            Some(fault) => kill_leader(fault).await,
             None => Ok(()),
         }
     });
@@ -127,9 +135,19 @@ pub(super) async fn run(context: &Context, args: &CrowdArgs) -> anyhow::Result<(
         sold = selling => sold?,
         () = Box::pin(sample_room(&api, event_id, &mut room)), if args.room_rate > 0 => unreachable!("sampling never ends"),
     };
+    let mut report = Report {
+        ok: crowd.is_ok(),
+        crowd,
+        room,
+        killed: fault.as_ref().and_then(Fault::killed),
+        settled: None,
+        check_error: None,
+    };
+    // The check can take minutes, and may be interrupted.
+    let figures = format!("figures {}", serde_json::to_string(&report)?);
+    steps.announce(&figures).await?;
     steps.pause_at("ended").await?;
 
-    let mut settled = None;
     if !args.check.no_check {
         let provider = Provider::at(&args.provider);
         let settlement = Settlement {
@@ -138,24 +156,41 @@ pub(super) async fn run(context: &Context, args: &CrowdArgs) -> anyhow::Result<(
             provider: &provider,
             check: &args.check,
         };
-        let unpaid_s = if args.leave > 0 { PASS_S } else { 0 };
+        // A buyer whose visit failed leaves an open order too.
+        let unpaid_s = if args.leave > 0 || !report.ok {
+            PASS_S
+        } else {
+            0
+        };
         let last = Instant::now() + Duration::from_secs(unpaid_s);
-        settled = Some(Box::pin(settlement.settle(event_id, last)).await?);
+        match Box::pin(settlement.settle(event_id, last)).await {
+            Ok(settled) => report.settled = Some(settled),
+            Err(error) => report.check_error = Some(format!("the check failed: {error:#}")),
+        }
+        report.ok &= report.settled.as_ref().is_some_and(|settled| settled.ok);
     }
-    let report = Report {
-        ok: crowd.is_ok() && settled.as_ref().is_none_or(|settled| settled.ok),
-        crowd,
-        room,
-        killed: fault.as_ref().and_then(Fault::killed),
-        settled,
-    };
     context.output.result(&report, || {
         let mut text = report.crowd.text();
         text.extend(report.killed.as_ref().map(KillRecord::text));
         text.extend(report.settled.as_ref().map(Reconciliation::text));
+        text.extend(report.check_error.as_deref());
         text
     })?;
     Failure::from_printed_check(report.ok)
+}
+
+async fn kill_leader(fault: &Fault) -> anyhow::Result<()> {
+    let (start, mut attempts) = (Instant::now(), 1);
+    loop {
+        match fault.inject(start).await {
+            Err(error) if attempts < KILL_ATTEMPTS_MAX => {
+                eprintln!("no leader is killed yet: {error:#}")
+            }
+            result => return result,
+        }
+        attempts += 1;
+        tokio::time::sleep(SAMPLE_INTERVAL).await;
+    }
 }
 
 /// Creates the event and its waiting room.
@@ -172,6 +207,10 @@ async fn prepare(
         baskets: args.baskets,
         declines: args.declines,
         leave: args.leave,
+        leave_within: match args.leave_within {
+            Some(time) => positive_duration(time, "--leave-within")?,
+            None => Duration::MAX,
+        },
     };
     let text = match &args.visit {
         Some(path) => std::fs::read_to_string(path)
@@ -205,6 +244,7 @@ async fn prepare(
 
 async fn sample_room(api: &Api, event_id: Uuid, samples: &mut Vec<RoomSample>) {
     let path = format!("/v1/events/{event_id}/waiting-room");
+    let mut shown_at = Instant::now();
     loop {
         match api.get::<RoomSample>(&path).await {
             Ok(sample) => samples.push(RoomSample {
@@ -212,6 +252,15 @@ async fn sample_room(api: &Api, event_id: Uuid, samples: &mut Vec<RoomSample>) {
                 ..sample
             }),
             Err(error) => tracing::warn!(%error, "a sample of the waiting room is missing"),
+        }
+        if shown_at.elapsed() >= PROGRESS_INTERVAL
+            && let Some(room) = samples.last()
+        {
+            shown_at = Instant::now();
+            eprintln!(
+                "room: {} waiting, {} admitted, {} of {} passes open, {} seats unsold",
+                room.waiting, room.admitted, room.passes_open, room.passes_open_max, room.unsold
+            );
         }
         tokio::time::sleep(SAMPLE_INTERVAL).await;
     }

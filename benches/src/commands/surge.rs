@@ -6,6 +6,7 @@ use uuid::Uuid;
 
 use super::common::{chosen_event, positive_duration};
 use crate::context::Context;
+use crate::failure::Failure;
 use crate::harness::endpoint::Endpoint;
 use crate::harness::steps::Steps;
 use crate::seat_map::SeatMap;
@@ -53,6 +54,12 @@ pub(super) async fn run(context: &Context, args: &SurgeArgs) -> anyhow::Result<(
     let mut steps = Steps::new(args.stepwise);
     steps.pause_at("created").await?;
     let report = Box::pin(surge::run(plan, &endpoints, &steps)).await?;
+    if let Some(error) = &report.first_error {
+        eprintln!("a client failed: {error}");
+    }
+    let figures = format!("figures {}", serde_json::to_string(&report)?);
+    steps.announce(&figures).await?;
     steps.pause_at("ended").await?;
-    context.output.result(&report, || report.text())
+    context.output.result(&report, || report.text())?;
+    Failure::from_printed_check(report.ok)
 }

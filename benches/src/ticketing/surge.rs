@@ -46,6 +46,7 @@ pub(crate) struct SurgePlan {
 
 #[derive(Debug, Serialize)]
 pub(crate) struct SurgeReport {
+    pub(crate) ok: bool,
     succeeded_per_s: f64,
     /// Requests that timed out or lost their connection.
     unanswered: u64,
@@ -55,6 +56,9 @@ pub(crate) struct SurgeReport {
     confirmation: Percentiles,
     /// A hold with its confirmation or release, from three seconds after the load.
     afterwards: Percentiles,
+    /// Clients that stopped at an error which a retry cannot change.
+    failed_clients: usize,
+    pub(crate) first_error: Option<String>,
 }
 
 impl SurgeReport {
@@ -78,6 +82,7 @@ struct Tally {
     unanswered: u64,
     rejections: Vec<Duration>,
     confirmations: Vec<Duration>,
+    errors: Vec<String>,
 }
 
 struct Client {
@@ -188,7 +193,10 @@ impl Client {
         let mut turn = start + period.mul_f64(self.random.fraction());
         while turn < self.end {
             sleep_until(turn).await;
-            self.hold_and_finish().await?;
+            if let Err(error) = self.hold_and_finish().await {
+                self.tally.errors.push(format!("{error:#}"));
+                break;
+            }
             turn = Instant::now().max(turn + period);
         }
         // Closing the connection earlier would add to the measured load.
@@ -215,27 +223,33 @@ pub(crate) async fn run(
 
     sleep_until(end + RECOVERY_TIME).await;
     let mut newcomer = Client::new(plan, endpoints, 0, end + FINISH_TIMEOUT)?;
-    let mut afterwards = Vec::new();
+    let (mut afterwards, mut total) = (Vec::new(), Tally::default());
     for _ in 0..RECOVERY_SAMPLES {
         let sent_at = Instant::now();
-        newcomer.hold_and_finish().await?;
+        if let Err(error) = newcomer.hold_and_finish().await {
+            total.errors.push(format!("{error:#}"));
+            break;
+        }
         afterwards.push(sent_at.elapsed());
         sleep(RECOVERY_PAUSE).await;
     }
 
-    let mut total = Tally::default();
     while let Some(tally) = clients.join_next().await {
         let tally = tally??;
         total.succeeded += tally.succeeded;
         total.unanswered += tally.unanswered;
         total.rejections.extend(tally.rejections);
         total.confirmations.extend(tally.confirmations);
+        total.errors.extend(tally.errors);
     }
     Ok(SurgeReport {
+        ok: total.errors.is_empty(),
         succeeded_per_s: total.succeeded as f64 / plan.duration.as_secs_f64(),
         unanswered: total.unanswered,
         rejection: Percentiles::of(total.rejections),
         confirmation: Percentiles::of(total.confirmations),
         afterwards: Percentiles::of(afterwards),
+        failed_clients: total.errors.len(),
+        first_error: total.errors.into_iter().next(),
     })
 }

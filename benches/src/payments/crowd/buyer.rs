@@ -191,7 +191,9 @@ impl Buyer {
         let Some(url) = page else {
             return Ok("no_page".to_owned());
         };
-        if self.is_among(shopping.leave) {
+        if self.is_among(shopping.leave)
+            && self.shared.first_arrival.elapsed() < shopping.leave_within
+        {
             return Ok("left".to_owned());
         }
         // Stripe's page stays open after a decline, and asks for another card.
@@ -209,13 +211,11 @@ impl Buyer {
         let mut slow_at = Some(Instant::now() + SLOW_MAP_AFTER);
         while !self.tab.values.contains_key("pass") {
             let now = Instant::now();
-            if self
-                .tab
-                .values
-                .get("state")
-                .is_some_and(|state| state == "sold_out")
-            {
-                return Ok(Some("sold_out"));
+            match self.tab.values.get("state").map(String::as_str) {
+                Some("sold_out") => return Ok(Some("sold_out")),
+                // No further update follows.
+                Some("expired") => anyhow::bail!("the pass expired before it arrived"),
+                _ => {}
             }
             if slow_at.is_some_and(|at| at <= now) {
                 slow_at = None;

@@ -40,6 +40,7 @@ const SOCKETS_PER_PROCESS_MAX: usize = 8_000;
 const BROWSERS_PER_PROCESS_MAX: usize = 2_500;
 /// The timeout for any step: longer than a hold lasts during a checkout.
 const STEP_TIMEOUT: Duration = Duration::from_secs(1_200);
+pub(crate) const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct CrowdPlan {
@@ -74,6 +75,8 @@ pub(crate) struct Shopping {
     pub(crate) baskets: u8,
     pub(crate) declines: u8,
     pub(crate) leave: u8,
+    /// No buyer leaves later than this after the first arrival.
+    pub(crate) leave_within: Duration,
 }
 
 /// The buyers of one worker process: every `step`th, from `first` on.
@@ -162,7 +165,10 @@ pub(crate) async fn run_payers() -> anyhow::Result<()> {
         buying.spawn(buyer.run(number as f64 / people as f64));
     }
     let (count, mut at_page) = (buying.len(), 0);
-    let mut outcomes = Vec::with_capacity(count);
+    let mut outcomes: Vec<BuyerOutcome> = Vec::with_capacity(count);
+    // One worker's buyers are an even sample of the crowd.
+    let shows_progress = first == 0 && matches!(shared.plan.behaviour, Behaviour::Shopping(_));
+    let mut ticks = tokio::time::interval(PROGRESS_INTERVAL);
     while outcomes.len() < count {
         tokio::select! {
             _ = arrived.recv() => {
@@ -174,6 +180,11 @@ pub(crate) async fn run_payers() -> anyhow::Result<()> {
             line = lines.next_line() => {
                 line?.context(ORPHANED)?;
                 start.send_replace(Instant::now());
+            }
+            _ = ticks.tick(), if shows_progress => {
+                if !outcomes.is_empty() {
+                    eprintln!("of {count} sampled buyers: {}", report::progress(&outcomes));
+                }
             }
             Some(bought) = buying.join_next() => outcomes.push(bought??),
         }

@@ -31,6 +31,28 @@ pub(super) struct BuyerOutcome {
     pub(super) tickets: Option<Duration>,
 }
 
+/// One line about the visits that have ended.
+pub(super) fn progress(outcomes: &[BuyerOutcome]) -> String {
+    let mut ends: BTreeMap<&str, usize> = BTreeMap::new();
+    for outcome in outcomes {
+        *ends.entry(outcome.end.as_str()).or_default() += 1;
+    }
+    let p95_s = |time: fn(&BuyerOutcome) -> Option<Duration>| {
+        Percentiles::of(outcomes.iter().filter_map(time).collect()).p95_s
+    };
+    let error = outcomes
+        .iter()
+        .rev()
+        .find_map(|outcome| outcome.error.as_deref());
+    format!(
+        "{ends:?}; at p95 hold {:.1} s, page {:.1} s, tickets {:.1} s; last error: {}",
+        p95_s(|outcome| outcome.hold),
+        p95_s(|outcome| outcome.page),
+        p95_s(|outcome| outcome.tickets),
+        error.unwrap_or("none"),
+    )
+}
+
 #[derive(Debug, Serialize)]
 pub(crate) struct CrowdReport {
     people: usize,
