@@ -44,6 +44,7 @@ def correctness(run: Any) -> list[Row]:
     ends = run["crowd"]["ends"]
     return [
         Row("buyers with tickets", ends.get("paid", 0), least=1),
+        Row("buyers who used HTTP/2", run["crowd"]["people_with_http2"]),
         Row("buyers who paid and have none", run["crowd"]["without_tickets"], most=0),
         Row("visits that ended with an error", ends.get("failed", 0), most=0),
         Row("requests that buyers had to repeat themselves", run["crowd"]["missed_deadlines"]),

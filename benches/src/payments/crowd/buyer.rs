@@ -45,7 +45,9 @@ fn is_rejection(error: &anyhow::Error, code: &str) -> bool {
 
 impl Buyer {
     pub(super) fn new(shared: Arc<Shared>, gateway: usize, id: Uuid) -> Self {
-        let mut tab = Tab::new(Network::new(&shared.endpoints, gateway, id));
+        let offers_http2 =
+            matches!(shared.plan.behaviour, Behaviour::Shopping(shopping) if shopping.offers_http2);
+        let mut tab = Tab::new(Network::new(&shared.endpoints, gateway, id, offers_http2));
         tab.values.insert("buyer", id.simple().to_string());
         Self {
             shared,
@@ -80,6 +82,7 @@ impl Buyer {
             connection_retries: self.tab.network.failures,
             missed_deadlines: self.tab.network.missed_deadlines,
             requests: self.tab.network.requests,
+            used_http2: self.tab.network.used_http2,
             ..self.outcome
         })
     }
