@@ -5956,7 +5956,6 @@ export type VideoKeyChecked = {
 /** A waiting room's public state. */
 export type WaitingRoom = {
   admitted: number;
-  /** During the first minute of admission: the payment provider's pace if that limits the room, and otherwise absent. */
   admitted_last_minute?: number;
   bought: number;
   commitment: string;

@@ -111,7 +111,6 @@ pub(crate) struct RoomStateView {
     pub(crate) expired: u32,
     pub(crate) given_back: u32,
     pub(crate) left: u32,
-    /// During the first minute of admission: the payment provider's pace if that limits the room, and otherwise absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) admitted_last_minute: Option<u32>,
     pub(crate) commitment: String,

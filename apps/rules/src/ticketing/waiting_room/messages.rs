@@ -325,7 +325,7 @@ pub struct RoomView {
     /// The current limit of open passes.
     pub passes_open_max: u32,
     pub counts: Counts,
-    /// Passes given in the last minute, once the first is a minute old. Until then the provider's pace, if that limits the room.
+    /// Passes given in the last minute, once the first is a minute old.
     pub admitted_last_minute: Option<u32>,
     /// Published before the first user joins.
     pub commitment: Digest,

@@ -75,9 +75,6 @@ impl WaitingRoomSpace {
 impl Room {
     fn view(&self, index: &RoomIndex, event_id: EventId, sale: &OnSaleStatus) -> RoomView {
         let is_open = self.lottery.seed.is_some();
-        let pace = index
-            .pace_per_minute
-            .filter(|pace| self.counts.admitted > 0 && *pace < self.rate_per_minute);
         RoomView {
             event_id,
             phase: self.phase,
@@ -96,7 +93,7 @@ impl Room {
             passes_open: self.passes_open,
             passes_open_max: self.passes_open_max(sale.unsold, sale.seats_per_buyer),
             counts: self.counts,
-            admitted_last_minute: self.admitted_last_minute().or(pace),
+            admitted_last_minute: self.admitted_last_minute(),
             commitment: self.lottery.commitment,
             list_digest: self.lottery.list_digest,
             entropy: self.lottery.entropy,
