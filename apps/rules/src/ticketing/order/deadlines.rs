@@ -84,8 +84,7 @@ impl OrderSpace {
         Some((number, self.by_number(hold.event_id, number)?))
     }
 
-    /// Ends the order of a hold that has expired. Its page is still polled, so a payment that the provider reports later buys the
-    /// same seats or is refunded.
+    /// Ends the order of a hold that has expired, unless its buyer may have paid.
     pub(crate) fn on_hold_expired(
         &mut self,
         context: Context,
@@ -98,9 +97,9 @@ impl OrderSpace {
             return;
         };
         let stage = match order.stage {
-            // Without the wallet's reservation, a timely payment could only be refunded. The provider's response ends this order.
-            Stage::Open | Stage::Promised if order.from_wallet.is_some() => return,
-            Stage::Opening | Stage::Open | Stage::Promised => Stage::Lapsed,
+            // The provider is down, or a restored grid holds its outbox and has not queried it. Its response ends this order.
+            Stage::Open | Stage::Promised => return,
+            Stage::Opening => Stage::Lapsed,
             Stage::Declined => Stage::Declined,
             Stage::Paid | Stage::Lapsed | Stage::TooLate => return,
         };

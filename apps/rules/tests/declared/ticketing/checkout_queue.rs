@@ -154,17 +154,23 @@ fn an_order_from_before_the_upgrade_keeps_its_deadline_through_an_edit() {
 }
 
 #[test]
-fn an_order_from_before_the_upgrade_waits_for_its_provider_after_its_hold_has_expired() {
-    let mut grid = grid_with_seats_at_level(LEVEL_CHECKOUT_QUEUE - 1, 1);
-    let order_id = start(&mut grid, user(1), &[1]).order_id;
-    let opened = open_page(&mut grid, order_id);
-    grid.rules = LEVEL_CHECKOUT_QUEUE;
-    tick(
-        &mut grid,
-        HOLD_MS + CHECKOUT_EXTENSION_MS + PAYMENT_GRACE_MS,
-    );
-    hold(&mut grid, user(2), &[1]).expect("free again");
-    assert_eq!(current_order(&mut grid, order_id), opened);
+fn an_order_with_a_page_waits_for_its_provider_after_its_hold_has_expired() {
+    for level in [LEVEL_CHECKOUT_QUEUE - 1, LEVEL_CHECKOUT_QUEUE] {
+        let mut grid = grid_with_seats_at_level(level, 1);
+        set_confirmed_email(&mut grid, user(1));
+        let order_id = start(&mut grid, user(1), &[1]).order_id;
+        let opened = open_page(&mut grid, order_id);
+        grid.rules = LEVEL_CHECKOUT_QUEUE;
+        tick(
+            &mut grid,
+            HOLD_MS + CHECKOUT_EXTENSION_MS + PAYMENT_GRACE_MS,
+        );
+        assert_eq!(current_order(&mut grid, order_id), opened);
+        grid.finish_job_of(EVENT.0, &TaskResult::Paid);
+        assert_eq!(current_order(&mut grid, order_id).tickets.len(), 1);
+        grid.deliver_all();
+        assert!(!kinds(&mut grid, user(1)).contains(&MailKind::PaymentExpired));
+    }
 }
 
 #[test]
@@ -225,10 +231,10 @@ fn seats_return_and_the_buyer_is_notified_once_however_the_time_runs_out() {
             tick(&mut grid, 1_000);
         }
         hold(&mut grid, user(2), &[1]).expect("free again");
-        assert_eq!(current_order(&mut grid, order_id).pay_until, None);
         if !payment_jobs(&mut grid).is_empty() {
             grid.finish_job_of(EVENT.0, &TaskResult::Lapsed);
         }
+        assert_eq!(current_order(&mut grid, order_id).pay_until, None);
         grid.deliver_all();
         let mut sent = kinds(&mut grid, user(1));
         sent.retain(|kind| !kind.has_code());
