@@ -118,7 +118,9 @@ impl Lobby {
     pub(super) fn dismiss(&self, event_id: EventId, user: UserId) {
         let mut rooms = self.rooms.lock();
         if let Some(waiters) = rooms.get_mut(&event_id) {
-            waiters.people.retain(|key, _| key.0 != user);
+            let connections = (user, 0)..=(user, u64::MAX);
+            let dismissed = waiters.people.extract_if(connections, |_, _| true);
+            dismissed.for_each(drop);
         }
     }
 
