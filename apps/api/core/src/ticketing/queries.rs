@@ -277,7 +277,7 @@ fn tickets_of(answer: UnitAnswer) -> Option<Vec<box_office::OwnTicketView>> {
     }
 }
 
-/// The buyer's ticket with this ID, or any of their tickets without one. Returns as soon as a partition has it, so a lost
+/// The buyer's ticket with this ID, or any of their tickets without one. It usually takes one request per node. A lost
 /// partition only fails the search for a ticket that no other partition has.
 pub async fn find_ticket(
     shared: &Shared,
@@ -285,15 +285,22 @@ pub async fn find_ticket(
     ticket_id: Option<Uuid>,
 ) -> Result<Option<OwnTicketView>, Failure> {
     let limit = ticket_id.map_or(1, |_| PAGE_LIMIT_MAX);
-    let mut queries = FuturesUnordered::new();
-    let grid = shared.app_grid();
-    for partition in grid.layout.iter() {
-        let query = UnitQuery::BoxOffice(Query::TicketsOf { buyer, limit });
-        let pick = |answer| tickets_of(answer).ok_or_else(scatter::not_a_list);
-        queries.push(scatter::query_one(grid, partition, query, pick));
-    }
+    let query = UnitQuery::BoxOffice(Query::TicketsOf { buyer, limit });
     let is_wanted =
         |own: &box_office::OwnTicketView| ticket_id.is_none_or(|id| own.ticket.ticket_id.0 == id);
+    let grid = shared.app_grid();
+    let answers = grid.client.query_each(&query, grid.deadline()).await;
+    let mut queries = FuturesUnordered::new();
+    for (partition, answer) in grid.layout.iter().zip(answers) {
+        let Some(tickets) = answer.and_then(tickets_of) else {
+            let pick = |answer| tickets_of(answer).ok_or_else(scatter::not_a_list);
+            queries.push(scatter::query_one(grid, partition, query.clone(), pick));
+            continue;
+        };
+        if let Some(own) = tickets.into_iter().find(is_wanted) {
+            return Ok(Some(views::own_ticket(own, &shared.core().signer)));
+        }
+    }
     let mut not_found = Ok(None);
     while let Some(tickets) = queries.next().await {
         match tickets.map(|tickets| tickets.into_iter().find(is_wanted)) {
