@@ -2,7 +2,7 @@
 
 use krilla::Document;
 use krilla::color::rgb;
-use krilla::geom::{PathBuilder, Rect};
+use krilla::geom::{PathBuilder, Rect, Transform};
 use krilla::metadata::Metadata;
 use krilla::num::NormalizedF32;
 use krilla::page::PageSettings;
@@ -67,13 +67,15 @@ fn draw_code(
     let dot = CODE_SIZE / code.width as f32;
     let mut path = PathBuilder::new();
     for (x, y, length) in code.runs {
-        let (x, y) = (left + x as f32 * dot, top + y as f32 * dot);
-        if let Some(run) = Rect::from_xywh(x, y, length as f32 * dot, dot) {
+        if let Some(run) = Rect::from_xywh(x as f32, y as f32, length as f32, 1.0) {
             path.push_rect(run);
         }
     }
     if let Some(path) = path.finish() {
+        // The path is in modules, because thousands of fractions are slow to format and to compress.
+        surface.push_transform(&Transform::from_row(dot, 0.0, 0.0, dot, left, top));
         surface.draw_path(&path);
+        surface.pop();
     }
     Ok(())
 }
@@ -180,6 +182,14 @@ mod tests {
                 page.len()
             );
         }
+    }
+
+    #[test]
+    fn reused_layouts_do_not_change_a_page() {
+        let issuer = Issuer::default();
+        let [first, other, again] = ["Jazz", "Rock", "Jazz"]
+            .map(|event| PdfPage.write(&ticket(event), &issuer).expect("written"));
+        assert!(first == again && first != other);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! The built-in font comes first, then the operator's font, then the installed fonts. A character that no font has is omitted
 //! instead of printed as a box, and logged.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use cosmic_text::fontdb::{Database, FaceInfo, ID, Language, Source, Weight};
@@ -31,6 +31,8 @@ const COLOUR_EMOJI_FAMILIES: [&str; 3] =
 const LEADING: f32 = 1.25;
 /// The number of missing characters that are remembered, so that each is logged once.
 const MISSING_MAX: usize = 10_000;
+/// The number of layouts that are reused. An event's tickets differ only in the seat and the holder.
+const RECENT_LAYOUTS_MAX: usize = 32;
 
 /// The fallback order after the built-in font: the operator's font, then fonts for the script.
 struct FontFallback;
@@ -50,17 +52,22 @@ impl Fallback for FontFallback {
 }
 
 /// The width in points and the number of lines at which a text is truncated.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct TextBounds {
     pub(crate) width: f32,
     pub(crate) lines: usize,
 }
+
+/// A text, its font size and its bounds.
+type LayoutKey = (String, f32, TextBounds);
 
 pub(crate) struct Typesetter {
     fonts: FontSystem,
     /// The fonts, converted for the PDF writer.
     pdf_fonts: BTreeMap<ID, Font>,
     missing: BTreeSet<char>,
+    /// Most recently used first.
+    recent_layouts: VecDeque<(LayoutKey, Buffer)>,
 }
 
 impl std::fmt::Debug for Typesetter {
@@ -120,6 +127,7 @@ impl Typesetter {
             fonts: FontSystem::new_with_locale_and_db_and_fallback(locale, fonts, FontFallback),
             pdf_fonts: BTreeMap::new(),
             missing: BTreeSet::new(),
+            recent_layouts: VecDeque::new(),
         }
     }
 
@@ -172,7 +180,14 @@ impl Typesetter {
         (size, bounds): (f32, TextBounds),
     ) -> f32 {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let mut laid_out = self.lay_out_best(&text, size, bounds);
+        let key = (text.clone(), size, bounds);
+        let recent = &mut self.recent_layouts;
+        let position = recent.iter().position(|(known, _)| *known == key);
+        let cached = position.and_then(|position| recent.remove(position));
+        let mut laid_out = match cached {
+            Some((_, laid_out)) => laid_out,
+            None => self.lay_out_best(&text, size, bounds),
+        };
         let missing = missing(&laid_out);
         if !missing.is_empty() {
             self.log_missing(&missing);
@@ -201,6 +216,11 @@ impl Typesetter {
                     run.iter().map(|glyph| pdf_glyph(glyph, size)).collect();
                 surface.draw_glyphs(start, &converted, font, line.text, size, false);
             }
+        }
+        // Missing characters must be counted on every ticket.
+        if missing.is_empty() {
+            self.recent_layouts.push_front((key, laid_out));
+            self.recent_layouts.truncate(RECENT_LAYOUTS_MAX);
         }
         bottom
     }
