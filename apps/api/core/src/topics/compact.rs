@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use app_rules::ticketing::box_office::SeatIndex;
+use gateway::protocol::pace::Pace;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -23,6 +24,11 @@ const DELIVERIES_PER_S: usize = 1_000;
 const DELIVERIES_PER_S_MAX: usize = 5_000;
 /// Beyond this, the budgets yield to the map's age.
 const PAUSE_MS_MAX: usize = 5_000;
+/// Waiting rooms and hidden tabs request this interval. They are the largest audience, and choose no seats.
+const IDLE_INTERVAL_MS: u64 = 5_000;
+/// The budget of that audience on one gateway, and its longest pause.
+const IDLE_DELIVERIES_PER_S: usize = 250;
+const IDLE_PAUSE_MS_MAX: usize = 20_000;
 
 /// The data of an event's compact snapshot.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -115,7 +121,11 @@ fn pack(states: &str, groups: impl Iterator<Item = usize>) -> String {
 }
 
 /// The least time between a message of this size to this many subscribers, and their next one.
-pub(super) fn pause_after(bytes: usize, subscribers: usize) -> Duration {
+pub(super) fn pause_after(bytes: usize, subscribers: usize, pace: Pace) -> Duration {
+    if pace.interval_ms() >= Some(IDLE_INTERVAL_MS) {
+        let pause_ms = subscribers * 1_000 / IDLE_DELIVERIES_PER_S;
+        return Duration::from_millis(pause_ms.min(IDLE_PAUSE_MS_MAX) as u64);
+    }
     let for_bytes = bytes * 1_000 / BYTES_PER_S;
     let within_a_second = (subscribers * 1_000 / DELIVERIES_PER_S).min(1_000);
     let at_rate_max = subscribers * 1_000 / DELIVERIES_PER_S_MAX;
@@ -177,7 +187,10 @@ mod tests {
             (160, 15_000, 3_000),
             (70_000, 100_000, 5_000),
         ] {
-            assert_eq!(pause_after(bytes, subscribers).as_millis(), pause_ms);
+            let pause = pause_after(bytes, subscribers, Pace::Compact(0));
+            assert_eq!(pause.as_millis(), pause_ms);
         }
+        let idle_s = |subscribers| pause_after(160, subscribers, Pace::Compact(4)).as_secs();
+        assert_eq!([1_000, 3_000, 100_000].map(idle_s), [4, 12, 20]);
     }
 }

@@ -139,7 +139,7 @@ impl StateTopic for EventTopic {
         let unseen = board.unseen_since(since);
         let message = unseen.map(|unseen| unseen_message(topic.id(), board, &unseen, pace, at));
         if let Some(message) = message.as_ref().filter(|_| pace.is_compact()) {
-            let pause = pause_after(message.len(), self.subscribers.count(pace));
+            let pause = pause_after(message.len(), self.subscribers.count(pace), pace);
             // A pause of exactly one interval would end just after the next update is due, and so double it.
             let is_longer = Some(pause.as_millis() as u64) > pace.interval_ms();
             *paused_until = is_longer.then(|| now + pause);
