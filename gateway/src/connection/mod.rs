@@ -20,6 +20,7 @@ mod dispatch;
 mod fast_read;
 mod goodbye;
 pub mod http;
+mod http2;
 mod in_flight;
 pub mod inbox;
 mod overload;
