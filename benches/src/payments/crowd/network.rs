@@ -223,7 +223,7 @@ impl Network {
                     let problem: Value =
                         serde_json::from_slice(response.body()).unwrap_or_default();
                     is_overloaded |= problem["code"] == "overloaded";
-                    let exact = problem["retry_after_ms"]
+                    let exact = problem["data"]["retry_after_ms"]
                         .as_u64()
                         .map(Duration::from_millis);
                     requested = requested.max(exact.or_else(|| retry_after(&response)));
