@@ -149,7 +149,7 @@ def stepwise(grid: Deployment, *words: str, status: Callable[[], str] = str) -> 
                 say(f"    waiting for the check. {status()}")
         else:
             raise SystemExit(f"the check has not ended in {SET_UP_TIMEOUT_S} s: {' '.join(command)}")
-        if load.returncode and not output.startswith('{"ok":false'):
+        if load.returncode and '"ok":false' not in output:
             raise SystemExit(f"this ended with {load.returncode}: {' '.join(command)}\n{messages}{output}")
         run.update(json.JSONDecoder().raw_decode(output)[0])
 
@@ -197,6 +197,8 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
             written = meter.read()
         if has_sql_costs:
             totals = {name: total - totals[name] for name, total in grid.sql_totals().items()}
+    if run.get("check") and not run["check"]["ok"]:
+        raise SystemExit(f"the check after the sale failed: {run['check']}")
     requests = max(1, run["figures"]["requests"])
     run |= node_costs(samples[0], samples[-1], requests)
     run["memory_mb"] = [(sample.at_s - samples[0].at_s, sample.largest_node_mb) for sample in samples]
