@@ -141,6 +141,6 @@ def deployed(
             up = subprocess.Popen(command, stdout=stdout, stderr=stderr, process_group=0, text=True)
         with ended(up):
             ready = ready_document(up, output, log)
-            if has_database and (ready.get("database") or {}).get("source") != "private":
+            if has_database and (ready["database"] or {}).get("state") not in ("starting", "running"):
                 raise SystemExit("the grid has started no PostgreSQL server: apt-get install postgresql")
             yield Deployment(program, data, ready["tls_gateways"], has_database)
