@@ -44,6 +44,7 @@ pub struct AppGrid {
     /// The result of the last visibility check, for events that were once published.
     was_public: Cache<EventId, bool>,
     halls: known_halls::Halls,
+    last_probes: placement::LastProbes,
 }
 
 impl Deref for AppGrid {
@@ -63,6 +64,7 @@ impl AppGrid {
             event_currencies: Cache::new(EVENTS_CACHED_MAX),
             was_public: Cache::new(EVENTS_CACHED_MAX),
             halls: known_halls::Halls::new(),
+            last_probes: placement::LastProbes::default(),
         }
     }
 

@@ -30,6 +30,9 @@ const DRAWS_PER_PARTITION_MAX: u32 = 32;
 /// The most IDs that are tried for a sale. At most half of the partitions are reserved, so all fail with a chance of 2^-32.
 const CANDIDATES_MAX: u8 = 32;
 
+/// When all partitions were last probed, and those that answered.
+pub(super) type LastProbes = tokio::sync::Mutex<Option<(Instant, BTreeSet<PartitionId>)>>;
+
 /// The entities that bring a sale's traffic to their partition.
 #[derive(Clone, Copy, Debug)]
 pub enum SaleKind {
@@ -172,7 +175,21 @@ impl AppGrid {
         Ok(first)
     }
 
+    /// Concurrent callers share one round of probes, because under load every first choice is slow.
     async fn available_partitions(&self) -> BTreeSet<PartitionId> {
+        let asked_at = Instant::now();
+        let mut last = self.last_probes.lock().await;
+        if let Some((ended_at, available)) = &*last
+            && *ended_at > asked_at
+        {
+            return available.clone();
+        }
+        let available = self.probe_all().await;
+        *last = Some((Instant::now(), available.clone()));
+        available
+    }
+
+    async fn probe_all(&self) -> BTreeSet<PartitionId> {
         let mut probes = FuturesUnordered::new();
         for partition in self.layout.iter() {
             probes.push(self.if_up(partition, PROBE_WAIT));
