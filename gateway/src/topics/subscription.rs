@@ -40,6 +40,8 @@ impl Delivery {
 pub enum IfSlow {
     /// Queue it, in order.
     Wait,
+    /// Like `Wait`, for an event that overtakes the topic's paced state updates. A client must not resume from its cursor.
+    WaitAheadOfState,
     /// Skip it; a later catch-up update covers it.
     CatchUp,
     /// Queue it, and let the next event of its kind supersede it.
@@ -67,6 +69,8 @@ struct Entry {
     topic: Topic,
     stage: Stage,
     request_id: RequestId,
+    /// Whether it has had an event with [`IfSlow::WaitAheadOfState`].
+    has_early_events: bool,
 }
 
 /// The `id` of a subscribe request, as JSON.
@@ -108,6 +112,7 @@ impl Subscriptions {
                 buffered: Vec::new(),
             },
             request_id: None,
+            has_early_events: false,
         };
         match self.position(topic) {
             Some(index) => self.entries[index] = entry,
@@ -200,19 +205,19 @@ impl Subscriptions {
 
     /// Every topic with the cursor up to which the client has all events; `None` while it is opening.
     pub(crate) fn cursors(&self) -> Vec<(Topic, Option<Cursor>)> {
-        let cursor = |stage: &Stage| match stage {
+        let cursor = |entry: &Entry| match &entry.stage {
             Stage::Opening { .. } | Stage::Detached => None,
             Stage::Live {
                 after,
                 sent_index,
-                is_behind: true,
-            } => Some(Cursor::after_entry(after.partition, *sent_index).min(*after)),
+                is_behind,
+            } if *is_behind || entry.has_early_events => {
+                Some(Cursor::after_entry(after.partition, *sent_index).min(*after))
+            }
             Stage::Live { after, .. } => Some(*after),
         };
         let entries = self.entries.iter();
-        entries
-            .map(|entry| (entry.topic, cursor(&entry.stage)))
-            .collect()
+        entries.map(|entry| (entry.topic, cursor(entry))).collect()
     }
 
     /// Decides how to handle an event from the hub. State updates are skipped unless the client `keeps_up`.
@@ -225,7 +230,9 @@ impl Subscriptions {
         let Some(index) = self.position(delivery.topic) else {
             return DeliveryAction::Nothing;
         };
-        match &mut self.entries[index].stage {
+        let entry = &mut self.entries[index];
+        entry.has_early_events |= delivery.if_slow == IfSlow::WaitAheadOfState;
+        match &mut entry.stage {
             Stage::Detached => DeliveryAction::Nothing,
             Stage::Opening { buffered } if buffered.len() >= buffered_max => {
                 DeliveryAction::TooSlow
@@ -347,6 +354,21 @@ mod tests {
             subscriptions.action_for(&delivery(6, 1), true),
             DeliveryAction::Nothing
         );
+    }
+
+    #[test]
+    fn the_resume_cursor_stays_before_a_pending_state_update() {
+        let mut subscriptions = Subscriptions::new(1, 8);
+        assert!(subscriptions.begin(TOPIC));
+        subscriptions.opened(TOPIC, at(5, u32::MAX));
+        let expiry = Delivery::new((TOPIC, at(8, 0)), b"", IfSlow::WaitAheadOfState);
+        for (event, resume_index) in [(expiry, 5), (update(9), 9)] {
+            assert_eq!(subscriptions.action_for(&event, true), DeliveryAction::Send);
+            assert_eq!(
+                subscriptions.cursors(),
+                [(TOPIC, Some(at(resume_index, u32::MAX)))]
+            );
+        }
     }
 
     #[test]

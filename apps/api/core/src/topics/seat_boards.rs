@@ -108,7 +108,11 @@ pub(super) fn with_board<T>(
 
 fn dispatch(event_id: Uuid, topic: &EventTopic, (cursor, buyer, message): &Expiry) -> Dispatch {
     Dispatch {
-        delivery: Delivery::new((event_topic(event_id), *cursor), message, IfSlow::Wait),
+        delivery: Delivery::new(
+            (event_topic(event_id), *cursor),
+            message,
+            IfSlow::WaitAheadOfState,
+        ),
         audience: topic.subscribers.of(*buyer, Pace::all()),
     }
 }
