@@ -1,7 +1,7 @@
-//! Discards the rest of a large body whose request was rejected early.
+//! Discards the rest of a body that its handler has not read, as after an early rejection.
 //!
 //! Closing a socket with unread bytes resets it. Many clients read the response only after they have sent the whole body, and
-//! would see a broken pipe in place of the rejection (RFC 9112, section 9.6).
+//! would see a broken pipe in place of the rejection (RFC 9112, section 9.6). Others would send their next request on the closed socket.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -10,12 +10,11 @@ use std::time::Duration;
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
 use axum::http::header;
+use futures_util::FutureExt as _;
 use http_body_util::BodyExt as _;
 use hyper::body::{Frame, SizeHint};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
-
-use crate::body_budget::SMALL_BYTES_MAX;
 
 /// The maximum number of bytes discarded per body, well above the size of the largest picture.
 const DISCARDED_BYTES_MAX: u64 = 64 << 20;
@@ -24,10 +23,10 @@ const TOTAL_WAIT: Duration = Duration::from_secs(10);
 /// How long to wait for a client that has stopped sending.
 const IDLE_WAIT: Duration = Duration::from_secs(2);
 
-/// Makes a large or chunked body discard its rest when it is dropped.
+/// Makes a body discard its rest when it is dropped.
 pub(super) fn on_rejection(request: Request) -> Request {
     let length = request.body().size_hint().exact();
-    let worthwhile = SMALL_BYTES_MAX as u64 + 1..=DISCARDED_BYTES_MAX;
+    let worthwhile = 1..=DISCARDED_BYTES_MAX;
     if length.is_some_and(|length| !worthwhile.contains(&length)) {
         return request;
     }
@@ -51,6 +50,11 @@ impl HttpBody for Discarding {
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
         self.is_arriving = matches!(frame, Some(Ok(_)));
+        // hyper ends an HTTP/2 body without an error if the client resets its stream with `NO_ERROR`.
+        if frame.is_none() && self.body.size_hint().lower() > 0 {
+            let error = axum::Error::new("the body is shorter than its Content-Length");
+            return Poll::Ready(Some(Err(error)));
+        }
         Poll::Ready(frame)
     }
 
@@ -69,6 +73,11 @@ impl Drop for Discarding {
             return;
         };
         let mut body = std::mem::take(&mut self.body);
+        // A small body has usually arrived with its head, and needs no task.
+        let _ = body.frame().now_or_never();
+        if body.is_end_stream() {
+            return;
+        }
         runtime.spawn(timeout(TOTAL_WAIT, async move {
             let mut discarded = 0;
             while discarded < DISCARDED_BYTES_MAX

@@ -153,3 +153,18 @@ async fn strangers_who_stall_large_bodies_block_neither_staff_nor_small_requests
     .await;
     grid.stop().await;
 }
+
+#[tokio::test]
+async fn a_connection_stays_open_if_an_unread_body_arrives_after_the_response() {
+    let grid = public_grid(|_| ()).await;
+    let guest = Visitor::guest(&grid, CAFE_IP).await;
+    let mut stream = send_start(&guest, "/v1/guests", 2, "").await;
+    let peeked = with_timeout("a response", stream.peek(&mut [0])).await;
+    peeked.expect("a response");
+    let rest = b"{}GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
+    stream.write_all(rest).await.expect("sent");
+    let mut responses = String::new();
+    let read = with_timeout("the responses", stream.read_to_string(&mut responses)).await;
+    read.expect("the responses");
+    assert_eq!(responses.matches("HTTP/1.1 20").count(), 2, "{responses}");
+}
