@@ -552,7 +552,7 @@ export class Basket {
     at("next-seats").textContent = this.seatsText(seats);
     at("next").textContent = this.picked.size > 0 ? t("Reserve now") : this.isFormSeen ? t("Order and pay") : t("Continue");
     at("next").disabled = this.picked.size > 0 && at("hold").disabled;
-    show(at("next-clock"), this.picked.size === 0);
+    show(at("next-clock"), this.picked.size === 0 && !this.till?.isQueued);
   }
 
   changed() {
@@ -614,6 +614,7 @@ export class Basket {
     }
     const first = holds.map((hold) => this.till?.endOf(hold)).sort()[0] ?? null;
     this.clock.at = this.till?.isQueued ? null : first;
+    show(at("hold-timer"), !this.till?.isQueued);
     this.showNext();
     show(at("tickets-part"), this.tickets.length > 0);
     this.showTickets().catch((error) => tell("error", failureText(error)));

@@ -7,7 +7,7 @@ import { lasting } from "../../common/times.js";
 /** Most pages open sooner, and need no dialog. */
 const SHOW_AFTER_MS = 2_000;
 /** The place is read again after a quarter of the remaining wait, so that a long queue causes few requests. */
-const POLL_MS = { least: 4_000, most: 60_000 };
+const POLL_MS = { least: 4_000, most: 60_000, perBuyerAhead: 100 };
 
 /**
  * Shows the queue until the returned function is called. Closing the dialog does not give up the place.
@@ -36,7 +36,8 @@ export function showQueue({ event_id, order_id, queued }) {
   async function readPlace() {
     // After a failure the last place stays, and the page's banner reports a lost connection.
     const queue = await grid.call("checkout_queue", { event_id, order_id }).catch(() => null);
-    const { ahead, estimate_s: seconds = 0 } = queue ?? {};
+    const ahead = queue?.ahead;
+    const seconds = queue?.estimate_s ?? 0;
     if (ahead !== undefined) {
       const estimate = seconds > 0 ? t("Estimated wait: {time}", { time: lasting(seconds) }) : "";
       const progress = ahead === aheadBefore ? t("The payment provider is taking longer than usual.") : estimate;
@@ -44,7 +45,9 @@ export function showQueue({ event_id, order_id, queued }) {
       aheadBefore = ahead;
     }
     if (dialog.open) {
-      timer = setTimeout(readPlace, Math.min(POLL_MS.most, Math.max(POLL_MS.least, seconds * 250)));
+      // During an outage there is no estimate, and the queue is at its longest.
+      const delayMs = seconds > 0 ? seconds * 250 : (aheadBefore ?? 0) * POLL_MS.perBuyerAhead;
+      timer = setTimeout(readPlace, Math.min(POLL_MS.most, Math.max(POLL_MS.least, delayMs)));
     }
   }
 

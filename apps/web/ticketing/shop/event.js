@@ -9,9 +9,9 @@
  */
 import { t } from "../../common/language.js";
 import { askAddress } from "../../desk/about.js";
-import { isPassing, onSession } from "../../accounts/identity.js";
+import { goToLogin, isPassing, onSession } from "../../accounts/identity.js";
 import { useLoginDialog } from "../../accounts/visitor.js";
-import { at, codeOf, failureText, grid, idInAddress, say, sayForNow, setTitle, show, startPage } from "../../common/page.js";
+import { answerOf, at, codeOf, failureText, grid, idInAddress, say, sayForNow, setTitle, show, startPage } from "../../common/page.js";
 import { hasEnded, when } from "../../common/times.js";
 import { Basket } from "./basket.js";
 import { BestForm } from "./bestform.js";
@@ -309,6 +309,13 @@ onSession(async (what) => {
     isPassing() || void basket.load();
   }
 });
+// Holds and queue positions belong to the guest's user ID, which an existing account does not take over.
+at("frame-login").addEventListener("click", (click) => {
+  if (basket.payable.length > 0 || queue?.isAlive) {
+    click.stopImmediatePropagation();
+    void answerOf(at("finish-dialog")).then((answer) => answer === "leave" && goToLogin());
+  }
+}, { capture: true });
 hall.box.append(at("loading"));
 hall.tools.prepend(at("map-head"));
 at("best-form").addEventListener("submit", (submit) => {

@@ -8,7 +8,7 @@
 /** @import { EventEvents, QueuePlace, QueueState, WaitingRoom as Room } from "../../../../client/npm/spacegrid.js" */
 import { locale, t } from "../../common/language.js";
 import { checkDraw } from "./draw.js";
-import { isKnown } from "../../accounts/identity.js";
+import { isKnown, isPassing } from "../../accounts/identity.js";
 import { announce, answerOf, at, codeOf, Countdown, duration, failureText, grid, say, show, spokenDuration } from "../../common/page.js";
 import { device, store, stored, tab } from "../../common/storage.js";
 import { moment } from "../../common/times.js";
@@ -30,6 +30,9 @@ const inUnits = (count, unit) => count.toLocaleString(locale, { style: "unit", u
 /** @param {Room} room */
 const passText = (room) => t("When it is your turn, you have {time} to choose seats.", { time: spokenDuration(room.pass_seconds * 1_000) });
 
+/** A guest's login, and so their position, ends with the tab. */
+const KEEP_TAB_OPEN = t("Keep this tab open: as a guest, you lose your position if you close it. Reloading is safe.");
+
 /** An estimate, no more exact than it is. @param {number} seconds */
 function about(seconds) {
   if (seconds < 60) {
@@ -48,11 +51,11 @@ const STATES = {
   gathering: (room) => [
     "info",
     t("You are early. Queue positions are drawn at random among all who are here at {time}.", { time: moment(room.opens_at, grid.serverNow()) }),
-    `${t("Arriving earlier does not improve your position. You keep it if you close this page, but be back in time.")} ${passText(room)}`,
+    `${isPassing() ? KEEP_TAB_OPEN : t("Arriving earlier does not improve your position. You keep it if you close this page, but be back in time.")} ${passText(room)}`,
   ],
-  sealed: () => ["info", t("The list is closed. The draw starts as soon as the organiser reveals the secret."), t("Your position is saved.")],
-  waiting: (room) => ["info", t("You are in the queue."), `${t("You keep your position if you reload or close this page.")} ${passText(room)}`],
-  paused: () => ["info", t("The queue is paused. You keep your position."), t("It will resume automatically. There is no need to reload.")],
+  sealed: () => ["info", t("The list is closed. The draw starts as soon as the organiser reveals the secret."), isPassing() ? KEEP_TAB_OPEN : t("Your position is saved.")],
+  waiting: (room) => ["info", t("You are in the queue."), `${isPassing() ? KEEP_TAB_OPEN : t("You keep your position if you reload or close this page.")} ${passText(room)}`],
+  paused: () => ["info", t("The queue is paused. You keep your position."), `${t("It will resume automatically. There is no need to reload.")} ${isPassing() ? KEEP_TAB_OPEN : ""}`],
   sold_out: () => ["bad", t("Sorry, this event is sold out."), ""],
   admitted: () => ["good", t("✓ It is your turn. Choose your seats now."), t("Reserve your seats before the time runs out. You can still pay for them afterwards.")],
   bought: () => ["good", t("✓ You have your tickets."), t("To buy more tickets, join the queue again.")],
@@ -92,7 +95,7 @@ export class WaitingRoom {
     });
     this.pass = new Countdown({
       tick: (leftMs) => this.showPass(leftMs),
-      speak: (leftMs) => announce(t("{time} left to reserve your seats", { time: spokenDuration(leftMs) })),
+      speak: (leftMs) => at("held-part").hidden && announce(t("{time} left to reserve your seats", { time: spokenDuration(leftMs) })),
       marksS: [120, 60, 30],
     });
     at("queue-join").addEventListener("click", () => this.join());

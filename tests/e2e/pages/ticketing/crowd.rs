@@ -150,6 +150,12 @@ async fn buy(page: &mut Page, site: &str, event: &str) {
         .await;
     click(page, "#best:enabled").await;
     page.until(&shows("#held li", 2)).await;
+    // The hold's countdown replaces that of the pass.
+    page.until("getComputedStyle(document.getElementById('pass')).display === 'none'")
+        .await;
+    // The warning before a login costs no request, and the purchase continues.
+    click(page, "#frame-login").await;
+    click(page, "#finish-dialog[open] button[value=stay]").await;
     fill(page, "buyer-name", "Alex Buyer").await;
     fill(page, "buyer-mail", MAIL).await;
     go_to_pay(page, "#confirm").await;
