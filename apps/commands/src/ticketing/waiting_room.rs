@@ -90,7 +90,7 @@ pub(crate) async fn run(context: &Context, command: WaitingRoomCommand) -> anyho
         WaitingRoomCommand::Create(args) => create(context, args).await,
         WaitingRoomCommand::Show { event_id } => {
             let value: Value = context.api()?.get(&path(&event_id, "")).await?;
-            print(context, &value)
+            print(context, &value, pace(context, &event_id).await)
         }
         WaitingRoomCommand::Pause { event_id } => {
             control(context, &event_id, "/pause", json!({})).await
@@ -135,7 +135,7 @@ async fn create(context: &Context, args: CreateArgs) -> anyhow::Result<()> {
         .api()?
         .post(&path(&args.event_id, ""), &body, None)
         .await?;
-    print(context, &created)
+    print(context, &created, None)
 }
 
 async fn control(
@@ -147,10 +147,19 @@ async fn control(
     let api = context.api()?;
     let _: Value = api.post(&path(event_id, suffix), &body, None).await?;
     let value: Value = api.get(&path(event_id, "")).await?;
-    print(context, &value)
+    print(context, &value, pace(context, event_id).await)
 }
 
-fn print(context: &Context, value: &Value) -> anyhow::Result<()> {
+/// The admissions per minute that the payment provider allows. Only staff may read them, and older grids have none, so the room is
+/// also shown without them.
+async fn pace(context: &Context, event_id: &str) -> Option<u64> {
+    let path = format!("/v1/orders/queue?event_id={}", escape(event_id));
+    let api = context.api().ok()?;
+    let queue: Value = api.get(&path).await.ok()?;
+    queue["pace"]["admissions_per_minute"].as_u64()
+}
+
+fn print(context: &Context, value: &Value, pace: Option<u64>) -> anyhow::Result<()> {
     let room: WaitingRoomStatus = serde_json::from_value(value.clone())?;
     context.output.result(value, || {
         let mut rows = table(["", "people"]);
@@ -167,12 +176,13 @@ fn print(context: &Context, value: &Value) -> anyhow::Result<()> {
         ] {
             rows.add_row([name.to_owned(), with_commas(count.into())]);
         }
+let limit = pace.filter(|pace| *pace < u64::from(room.rate_per_minute)).map_or_else(String::new, |pace| format!(" (the provider's pace allows {})", with_commas(pace)));
         let state = match (room.phase.as_str(), room.paused) {
             (phase, false) => phase.to_owned(),
             (phase, true) => format!("{phase}, paused"),
         };
         format!(
-            "the waiting room of {}: {state}, opens {}\n{} people a minute, passes of {} s, at most {} open for \
+            "the waiting room of {}: {state}, opens {}\n{} people a minute{limit}, passes of {} s, at most {} open for \
              {} unsold seats\nthe next rank is {}\ncommitment {}\n\n{rows}",
             room.event_id,
             room.opens_at,

@@ -5,8 +5,10 @@
 
 use std::time::{Duration, Instant};
 
-/// The estimate averages about this period. A longer time without a page is an outage, and says nothing about the rate after it.
+/// The estimate averages about this period.
 const PERIOD: Duration = Duration::from_secs(5);
+/// This long without a page is an outage, and says nothing about the rate after it.
+const STALLED_AFTER: Duration = Duration::from_secs(10);
 /// The estimate's growth in each round without a queue.
 const RECOVERY_FACTOR: f64 = 1.01;
 
@@ -39,10 +41,11 @@ impl GrantedRate {
         let since = self.waiting_since.filter(|_| round.has_queue);
         match since.map(|since| round.ended_at.saturating_duration_since(since)) {
             Some(_) if round.pages_opened == 0 => return,
-            Some(waited) if waited < PERIOD => {
+            Some(waited) if waited < STALLED_AFTER => {
                 let granted_s = f64::from(round.pages_opened) * 60.0 / round.allowed_per_minute;
                 let expected_s = self.fraction * waited.as_secs_f64();
-                self.fraction += (granted_s - expected_s) / PERIOD.as_secs_f64();
+                // One long gap at most halves the estimate.
+                self.fraction += (granted_s - expected_s) / PERIOD.max(waited * 2).as_secs_f64();
             }
             Some(_) => {}
             None => self.fraction *= RECOVERY_FACTOR,
@@ -54,7 +57,7 @@ impl GrantedRate {
     /// Whether the provider opens no pages, because it hangs or has requested a long pause.
     pub(super) fn is_stalled(self, now: Instant) -> bool {
         self.waiting_since
-            .is_some_and(|since| since + PERIOD <= now)
+            .is_some_and(|since| since + STALLED_AFTER <= now)
     }
 }
 
@@ -82,5 +85,11 @@ mod tests {
         assert_eq!(run(60, 0, true), (10, true));
         assert_eq!(run(1, 3, true), (10, false));
         assert_eq!(run(100, 10, false), (25, false));
+        assert_eq!(run(30, 25, true), (25, false), "a queue alone is no limit");
+        for _ in 0..10 {
+            run(5, 0, true);
+            run(1, 48, true);
+        }
+        assert_eq!(run(5, 0, true), (8, false), "responses take 6 s");
     }
 }

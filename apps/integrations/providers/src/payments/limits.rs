@@ -90,6 +90,12 @@ impl PageFailures {
         *failures = has_failed.then_some((count.saturating_add(1), now));
     }
 
+    /// Whether the last attempts have failed, however long ago.
+    pub(crate) fn is_failing(&self) -> bool {
+        let failures = *self.0.lock();
+        failures.is_some_and(|(count, _)| count >= DOWN_AFTER_FAILURES)
+    }
+
     pub(crate) fn is_down(&self, now: Instant) -> bool {
         let failures = *self.0.lock();
         failures.is_some_and(|(count, at)| count >= DOWN_AFTER_FAILURES && now < at + DOWN_FOR)

@@ -33,6 +33,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// An event without a room gets its first pace when this many orders wait, so that ordinary checkouts cost no command.
 const PACED_FROM_WAITING: u32 = 5;
+/// A wait from which a queue is more than the requests in flight at a healthy provider.
+const BACKLOG_MS: u32 = 2_000;
 /// The most commands of one round. The busiest events go first, and the others follow in later rounds.
 const COMMANDS_MAX: usize = 256;
 /// The wait from which a queue is reported.
@@ -123,9 +125,21 @@ async fn other_demand(client: &GridClient<Unit>, own: &[PageDemand]) -> Vec<Page
 /// Whether an event's pace has an effect now. That of a sold-out room has none.
 fn needs_pace(event: &PageDemand) -> bool {
     match event.pace {
-        None => event.room_per_minute.is_some() || event.waiting >= PACED_FROM_WAITING,
-        Some(_) => event.room_per_minute > Some(0) || event.waiting > 0,
+        None => {
+            event.room_per_minute.is_some()
+                || event.waiting >= PACED_FROM_WAITING
+                || event.longest_wait_ms >= LONG_WAIT_S * 1_000
+        }
+        Some(pace) => pace.provider_down || event.room_per_minute > Some(0) || event.waiting > 0,
     }
+}
+
+/// Whether orders wait in the outbox, where the rate limiter does not see them: a slow provider keeps all running jobs busy.
+fn has_backlog<'a>(events: impl Iterator<Item = &'a PageDemand>, pages_per_minute: f64) -> bool {
+    let delayed = events.filter(|event| event.longest_wait_ms >= u64::from(BACKLOG_MS));
+    let waiting: u32 = delayed.map(|event| event.waiting).sum();
+    waiting >= PACED_FROM_WAITING
+        && f64::from(waiting) > pages_per_minute * f64::from(BACKLOG_MS) / 60_000.0
 }
 
 fn provider_of<'a>(providers: &'a Providers, event: &PageDemand) -> Option<&'a ConfiguredProvider> {
@@ -167,11 +181,13 @@ impl Pacer {
             budget.limit_pages(allowed_per_minute);
 
             let granted = self.granted.entry(entry.name).or_insert(GrantedRate::FULL);
+            let is_failing = entry.page_failures.is_failing();
             granted.record(Round {
                 ended_at,
                 pages_opened: entry.pages_opened.swap(0, Ordering::Relaxed),
                 allowed_per_minute,
-                has_queue: budget.has_waiting_pages(),
+                has_queue: budget.has_waiting_pages()
+                    || (!is_failing && has_backlog(own.iter().filter(pays_here), capacity)),
             });
             let is_down = entry.page_failures.is_down(ended_at) || granted.is_stalled(ended_at);
             let of_node = Shares::new(
@@ -181,7 +197,9 @@ impl Pacer {
             for event in own.iter().filter(pays_here) {
                 let event_id = event.event_id;
                 let mut overbooking = earlier.get(&event_id).copied().unwrap_or(Overbooking::NONE);
-                let pace = of_node.pace(event, &mut overbooking, is_down);
+                let mut pace = of_node.pace(event, &mut overbooking, is_down);
+                // Between rare retries a room admits again, so that one failing order cannot stop a sale. The wait stays unknown.
+                pace.provider_down |= is_failing && event.waiting > 0;
                 self.overbooking.insert(event_id, overbooking);
                 if needs_pace(event) && is_outdated(event, pace) {
                     commands.push(SetPace {
@@ -266,6 +284,17 @@ mod tests {
         };
         let mut pacer = Pacer::default();
         assert_eq!(pacer.plan(&providers, &[quiet], &[]), []);
+        let stuck = PageDemand {
+            longest_wait_ms: 30_000,
+            ..quiet
+        };
+        assert!(needs_pace(&stuck), "only a queue with a pace is reported");
+        let slow = [PageDemand {
+            waiting: 17,
+            ..stuck
+        }];
+        assert!(has_backlog(slow.iter(), 120.0));
+        assert!(!has_backlog(slow.iter(), 1_500.0));
         let mut busy = PageDemand {
             waiting: 500,
             ..quiet

@@ -74,7 +74,7 @@ impl Shares {
         is_down: bool,
     ) -> CheckoutPace {
         let pages = self.level.max(self.used_by(event) + self.spare).max(1.0);
-        let admissions = if is_down && event.waiting > 0 {
+        let admissions = if is_down {
             0.0
         } else {
             let planned = pages * UTILISATION;
@@ -91,6 +91,7 @@ impl Shares {
         CheckoutPace {
             pages_per_minute: pages.round() as u32,
             admissions_per_minute: admissions.round() as u32,
+            provider_down: is_down,
         }
     }
 }
@@ -122,7 +123,8 @@ pub(super) fn is_outdated(event: &PageDemand, pace: CheckoutPace) -> bool {
         u64::from(old.abs_diff(new)) * 100 > u64::from(old) * CHANGE_PERCENT_MIN
     };
     event.pace.is_none_or(|old| {
-        differs(old.pages_per_minute, pace.pages_per_minute)
+        old.provider_down != pace.provider_down
+            || differs(old.pages_per_minute, pace.pages_per_minute)
             || (event.room_per_minute.is_some()
                 && differs(old.admissions_per_minute, pace.admissions_per_minute))
     })
@@ -187,6 +189,7 @@ mod tests {
             [1_425, 1_125, 0]
         );
         assert_eq!(admissions(20, true), 0);
+        assert_eq!(admissions(0, true), 0);
     }
 
     #[test]

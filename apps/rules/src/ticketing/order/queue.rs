@@ -148,7 +148,10 @@ impl OrderSpace {
             Some(distance.min(u64::from(waiting - 1)) as u32)
         });
         let pace = self.queue_state(event_id).pace;
-        let wait_ms = pace.zip(ahead).map(|(pace, ahead)| pace.wait_ms(ahead));
+        let wait_ms = pace
+            .filter(|pace| !pace.provider_down)
+            .zip(ahead)
+            .map(|(pace, ahead)| pace.wait_ms(ahead));
         Some(CheckoutQueue {
             waiting,
             ahead,

@@ -13,6 +13,9 @@ pub struct CheckoutPace {
     pub pages_per_minute: u32,
     /// How fast the event's waiting room may admit buyers. The host's rate applies if it is lower.
     pub admissions_per_minute: u32,
+    /// Whether the provider opens no pages at present. `pages_per_minute` then applies once it is back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub provider_down: bool,
 }
 
 impl CheckoutPace {
@@ -52,7 +55,7 @@ pub struct CheckoutQueue {
     /// At most this many orders come before the named order, or before a new one. Absent if the named order is not waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ahead: Option<u32>,
-    /// The time that those orders take while the provider works, in seconds. Absent without `ahead` or `pace`.
+    /// The time that those orders take, in seconds. Absent without `ahead` or `pace`, and while the provider is down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub estimate_s: Option<u64>,
     /// Absent until the event has had a queue or a waiting room.

@@ -267,6 +267,14 @@ pub enum Query {
         after: Option<u32>,
         limit: usize,
     },
+    /// Like `Marker`, for estimating waits: the room has its expected rate, and no `admitted_last_minute`. [`RoomView`] is encoded
+    /// by position, so it cannot get another field. Needs `LEVEL_CHECKOUT_QUEUE`.
+    ForecastMarker { event_id: EventId },
+    /// Like `Places`, with the room as in `ForecastMarker`.
+    ForecastPlaces {
+        event_id: EventId,
+        users: Vec<UserId>,
+    },
 }
 
 /// An answer to a [`Query`]; `None` where the event has no room.

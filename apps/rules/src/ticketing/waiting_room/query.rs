@@ -41,23 +41,27 @@ impl WaitingRoomSpace {
             let (room, index) = self.room(*event_id)?;
             Some((room, index, box_office.on_sale_status(*event_id)?))
         };
+        let view = match query {
+            Query::ForecastMarker { .. } | Query::ForecastPlaces { .. } => Room::forecast,
+            _ => Room::view,
+        };
         match query {
-            Query::Marker { event_id } => {
+            Query::Marker { event_id } | Query::ForecastMarker { event_id } => {
                 Answer::Marker(found(event_id).map(|(room, index, sale)| {
                     Box::new(Marker {
-                        room: room.view(index, *event_id, &sale),
+                        room: view(room, index, *event_id, &sale),
                         gone: room.departures_by_chunk(index),
                     })
                 }))
             }
-            Query::Places { event_id, users } => {
+            Query::Places { event_id, users } | Query::ForecastPlaces { event_id, users } => {
                 Answer::Places(found(event_id).map(|(room, index, sale)| {
                     let place = |user: &UserId| {
                         let number = *index.numbers.get(user)?;
                         Some(room.place(index, *event_id, number, *user))
                     };
                     let places = users.iter().take(ROWS_MAX).map(place).collect();
-                    (Box::new(room.view(index, *event_id, &sale)), places)
+                    (Box::new(view(room, index, *event_id, &sale)), places)
                 }))
             }
             Query::Order {
@@ -102,6 +106,17 @@ impl Room {
                 _ => None,
             },
         }
+    }
+
+    /// The view with the expected rate. The last minute may include idle time or a pause, so it counts only while the room is within
+    /// a second of running out of passes.
+    fn forecast(&self, index: &RoomIndex, event_id: EventId, sale: &OnSaleStatus) -> RoomView {
+        let (mut view, rate) = (self.view(index, event_id, sale), self.rate(index));
+        let free_passes = view.passes_open_max.saturating_sub(view.passes_open);
+        let lacks_passes = free_passes < view.waiting && free_passes <= rate.div_ceil(60);
+        let observed = view.admitted_last_minute.take().filter(|_| lacks_passes);
+        view.rate_per_minute = observed.map_or(rate, |observed| observed.min(rate));
+        view
     }
 
     /// The passes issued in the minute up to and including the newest batch; `None` during the first minute of admission.

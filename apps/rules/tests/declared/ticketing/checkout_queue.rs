@@ -70,6 +70,7 @@ fn set_pace(grid: &mut TestGrid, per_minute: u32) {
     let pace = Some(CheckoutPace {
         pages_per_minute: per_minute,
         admissions_per_minute: per_minute,
+        provider_down: per_minute == 0,
     });
     execute(
         grid,
@@ -207,6 +208,11 @@ fn the_queue_is_visible_to_its_buyers_and_staff_and_rejects_checkouts_that_it_wo
         unit(&mut grid).page_demand(at + 20_000)[0].requests_per_minute,
         0
     );
+    set_pace(&mut grid, 0);
+    assert_eq!(
+        queue(&mut grid, host(), None).expect("staff").estimate_s,
+        None
+    );
 }
 
 #[test]
@@ -320,6 +326,16 @@ fn a_room_admits_at_the_lower_of_its_pace_and_the_hosts_rate() {
     set_pace(&mut grid, 120);
     restart(&mut grid);
     assert_eq!(admitted_after_4_s(&mut grid), 8);
+    let estimate_s = |grid: &mut TestGrid| {
+        let query = Query::WaitingRoom(waiting_room::Query::ForecastMarker { event_id: EVENT });
+        match query_partition(grid, EVENT.0, &query) {
+            app_rules::Answer::WaitingRoom(waiting_room::Answer::Marker(Some(marker))) => {
+                marker.room.estimate_s(19)
+            }
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(estimate_s(&mut grid), Some(10));
     set_pace(&mut grid, 6_000);
     assert_eq!(admitted_after_4_s(&mut grid), 8 + 32);
     let at = now(&grid);
@@ -327,4 +343,9 @@ fn a_room_admits_at_the_lower_of_its_pace_and_the_hosts_rate() {
         unit(&mut grid).page_demand(at)[0].room_per_minute,
         Some(480)
     );
+    set_pace(&mut grid, 0);
+    tick(&mut grid, 70_000);
+    set_pace(&mut grid, 120);
+    tick(&mut grid, 1_000);
+    assert_eq!(estimate_s(&mut grid), Some(10), "idle time does not count");
 }

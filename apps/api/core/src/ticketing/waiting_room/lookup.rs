@@ -1,7 +1,7 @@
 //! Queries the event's partition for the state of a waiting room.
 
 use app_rules::ticketing::waiting_room::{Answer, Marker, Query};
-use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
+use app_rules::{Answer as UnitAnswer, EventId, LEVEL_CHECKOUT_QUEUE, Query as UnitQuery};
 use gateway::Failure;
 use gateway::grid::ReadPosition;
 use grid::Read;
@@ -17,6 +17,39 @@ pub(super) async fn marker_of(
     let query = Query::Marker {
         event_id: EventId(event_id),
     };
+    query_marker(grid, event_id, query, read).await
+}
+
+/// The marker for estimating waits.
+pub(super) async fn forecast_of(
+    grid: &AppGrid,
+    event_id: Uuid,
+    read: Read,
+) -> Result<(Box<Marker>, ReadPosition), Failure> {
+    let query = Query::Marker {
+        event_id: EventId(event_id),
+    };
+    query_marker(grid, event_id, with_forecast(grid, query), read).await
+}
+
+/// Requests the room's expected rate, once all nodes know how to respond.
+pub(super) fn with_forecast(grid: &AppGrid, query: Query) -> Query {
+    if grid.require(LEVEL_CHECKOUT_QUEUE, "a forecast").is_err() {
+        return query;
+    }
+    match query {
+        Query::Marker { event_id } => Query::ForecastMarker { event_id },
+        Query::Places { event_id, users } => Query::ForecastPlaces { event_id, users },
+        query => query,
+    }
+}
+
+async fn query_marker(
+    grid: &AppGrid,
+    event_id: Uuid,
+    query: Query,
+    read: Read,
+) -> Result<(Box<Marker>, ReadPosition), Failure> {
     match query_room(grid, event_id, query, read).await? {
         (Answer::Marker(Some(marker)), read_position) => Ok((marker, read_position)),
         (Answer::Marker(None), _) => Err(no_room()),

@@ -10,7 +10,7 @@ use grid::jobs::Job;
 use tickets::TicketSigner;
 
 use super::lobby::Lobby;
-use super::lookup::{marker_of, query_room};
+use super::lookup::{forecast_of, query_room, with_forecast};
 use crate::grid::AppGrid;
 
 /// The interval between rounds of position updates, in ms.
@@ -45,7 +45,7 @@ async fn round(
     signer: &TicketSigner,
     event_id: EventId,
 ) -> Result<(), Failure> {
-    let (marker, read_position) = marker_of(grid, event_id.0, Read::Stale).await?;
+    let (marker, read_position) = forecast_of(grid, event_id.0, Read::Stale).await?;
     let now = Instant::now();
     let users = lobby.due_for_lookup(event_id, &marker.room, now, PLACES_PER_ROUND_MAX);
     for chunk in users.chunks(ROWS_MAX) {
@@ -55,7 +55,7 @@ async fn round(
         };
         let read = Read::AtLeast(read_position.position);
         if let (Answer::Places(Some((room, places))), _) =
-            query_room(grid, event_id.0, query, read).await?
+            query_room(grid, event_id.0, with_forecast(grid, query), read).await?
         {
             let answers = chunk.iter().copied().zip(places);
             lobby.update_places(event_id, signer, &room, answers);

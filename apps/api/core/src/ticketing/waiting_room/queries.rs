@@ -11,7 +11,7 @@ use grid::Read;
 use grid_core::Cursor;
 use uuid::Uuid;
 
-use super::lookup::{marker_of, no_room, query_room};
+use super::lookup::{marker_of, no_room, query_room, with_forecast};
 use super::views;
 use crate::calls::context::{ContextExt, check_visible};
 use crate::protocol::waiting::{OrderView, QueueView, RoomStateView};
@@ -50,7 +50,7 @@ async fn place(
 ) -> Result<Positioned<QueueView>, Failure> {
     let (event_id, user) = (EventId(id), context.by.user());
     let users = vec![user];
-    let query = Query::Places { event_id, users };
+    let query = with_forecast(context.grid(), Query::Places { event_id, users });
     let response = query_room(context.grid(), id, query, context.read_mode_for(id)?);
     let (Answer::Places(places), read_position) = response.await? else {
         return Err(Failure::unexpected("expected places"));
