@@ -176,7 +176,10 @@ fn print(context: &Context, value: &Value, pace: Option<u64>) -> anyhow::Result<
         ] {
             rows.add_row([name.to_owned(), with_commas(count.into())]);
         }
-let limit = pace.filter(|pace| *pace < u64::from(room.rate_per_minute)).map_or_else(String::new, |pace| format!(" (the provider's pace allows {})", with_commas(pace)));
+        let limit = match pace.filter(|pace| *pace < u64::from(room.rate_per_minute)) {
+            Some(pace) => format!(" (the provider's pace allows {})", with_commas(pace)),
+            None => String::new(),
+        };
         let state = match (room.phase.as_str(), room.paused) {
             (phase, false) => phase.to_owned(),
             (phase, true) => format!("{phase}, paused"),
