@@ -1,13 +1,13 @@
 //! The PDF ticket: one page with the event, the seat, the price and the QR code.
 
-use krilla::Document;
 use krilla::color::rgb;
-use krilla::geom::{PathBuilder, Rect, Transform};
+use krilla::geom::{PathBuilder, Transform};
 use krilla::metadata::Metadata;
 use krilla::num::NormalizedF32;
 use krilla::page::PageSettings;
-use krilla::paint::Fill;
+use krilla::paint::{Fill, LineCap, Stroke};
 use krilla::surface::Surface;
+use krilla::{Document, SerializeSettings};
 
 use super::picture::Modules;
 use super::text::{TextBounds, Typesetter};
@@ -67,14 +67,24 @@ fn draw_code(
     let dot = CODE_SIZE / code.width as f32;
     let mut path = PathBuilder::new();
     for (x, y, length) in code.runs {
-        if let Some(run) = Rect::from_xywh(x as f32, y as f32, length as f32, 1.0) {
-            path.push_rect(run);
-        }
+        // A line that is one module wide takes half the points of a rectangle.
+        path.move_to(x as f32, y as f32);
+        path.line_to((x + length) as f32, y as f32);
     }
     if let Some(path) = path.finish() {
+        let middle = top + dot / 2.0;
         // The path is in modules, because thousands of fractions are slow to format and to compress.
-        surface.push_transform(&Transform::from_row(dot, 0.0, 0.0, dot, left, top));
+        surface.push_transform(&Transform::from_row(dot, 0.0, 0.0, dot, left, middle));
+        surface.set_fill(None);
+        surface.set_stroke(Some(Stroke {
+            paint: black().paint,
+            width: 1.0,
+            line_cap: LineCap::Butt,
+            ..Stroke::default()
+        }));
         surface.draw_path(&path);
+        surface.set_stroke(None);
+        surface.set_fill(Some(black()));
         surface.pop();
     }
     Ok(())
@@ -96,7 +106,11 @@ impl TicketFormat for PdfPage {
 
 /// One PDF with a page for each ticket.
 pub fn pages(tickets: &[PrintedTicket], issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
-    let mut document = Document::new();
+    let mut document = Document::new_with(SerializeSettings {
+        // Emails attach a PDF for each ticket sold, and compressing its one page is slow for the little that it saves.
+        compress_content_streams: tickets.len() > 1,
+        ..SerializeSettings::default()
+    });
     if let Some(first) = tickets.first() {
         let metadata = Metadata::new().title(first.event.name.clone());
         document.set_metadata(metadata.language(first.language.tag.to_owned()));
