@@ -34,6 +34,8 @@ pub(crate) use visibility::Visibility;
 const AUCTIONS_CACHED_MAX: usize = 65_536;
 /// Events whose currency and visibility are cached.
 const EVENTS_CACHED_MAX: usize = 16_384;
+/// Tickets whose event is cached.
+const TICKETS_CACHED_MAX: usize = 16_384;
 
 #[derive(Debug)]
 pub struct AppGrid {
@@ -43,6 +45,8 @@ pub struct AppGrid {
     event_currencies: Cache<EventId, Currency>,
     /// The result of the last visibility check, for events that were once published.
     was_public: Cache<EventId, bool>,
+    /// The events of recently listed tickets, by ticket ID. A page fetches each ticket's QR code right after the list.
+    pub(crate) ticket_events: Cache<Uuid, EventId>,
     halls: known_halls::Halls,
     last_probes: placement::LastProbes,
 }
@@ -63,6 +67,7 @@ impl AppGrid {
             currencies: Cache::new(AUCTIONS_CACHED_MAX),
             event_currencies: Cache::new(EVENTS_CACHED_MAX),
             was_public: Cache::new(EVENTS_CACHED_MAX),
+            ticket_events: Cache::new(TICKETS_CACHED_MAX),
             halls: known_halls::Halls::new(),
             last_probes: placement::LastProbes::default(),
         }

@@ -266,6 +266,10 @@ async fn own_tickets(
     .await?;
     let rows = std::mem::take(&mut all.list);
     let rows = first(rows, limit, |own| (own.event_id, own.ticket.ticket_id));
+    let ticket_events = &context.grid().ticket_events;
+    for own in &rows {
+        ticket_events.insert(own.ticket.ticket_id.0, own.event_id);
+    }
     let items = sign_all(signer, rows, views::own_ticket).await?;
     Ok(all.map(|_| Page { items, next: None }))
 }
@@ -277,8 +281,8 @@ fn tickets_of(answer: UnitAnswer) -> Option<Vec<box_office::OwnTicketView>> {
     }
 }
 
-/// The buyer's ticket with this ID, or any of their tickets without one. It usually takes one request per node. A lost
-/// partition only fails the search for a ticket that no other partition has.
+/// The buyer's ticket with this ID, or any of their tickets without one. It takes one query for a recently listed ticket,
+/// and otherwise one request per node. A lost partition only fails the search for a ticket that no other partition has.
 pub async fn find_ticket(
     shared: &Shared,
     buyer: UserId,
@@ -289,11 +293,18 @@ pub async fn find_ticket(
     let is_wanted =
         |own: &box_office::OwnTicketView| ticket_id.is_none_or(|id| own.ticket.ticket_id.0 == id);
     let grid = shared.app_grid();
+    let pick = |answer| tickets_of(answer).ok_or_else(scatter::not_a_list);
+    if let Some(event_id) = ticket_id.and_then(|id| grid.ticket_events.get(id)) {
+        let partition = grid.layout.partition_of(event_id.0);
+        let tickets = Box::pin(scatter::query_one(grid, partition, query.clone(), pick)).await?;
+        if let Some(own) = tickets.into_iter().find(is_wanted) {
+            return Ok(Some(views::own_ticket(own, &shared.core().signer)));
+        }
+    }
     let answers = grid.client.query_each(&query, grid.deadline()).await;
     let mut queries = FuturesUnordered::new();
     for (partition, answer) in grid.layout.iter().zip(answers) {
         let Some(tickets) = answer.and_then(tickets_of) else {
-            let pick = |answer| tickets_of(answer).ok_or_else(scatter::not_a_list);
             queries.push(scatter::query_one(grid, partition, query.clone(), pick));
             continue;
         };
