@@ -36,6 +36,8 @@ const WATCHED_MAX = 8;
 const LOOK_AFTER_MS = 150;
 /** How long an event may take to load while a partition is down. */
 const PROBE_MS = 1_000;
+/** How long the page waits for the provider's webhook when it loads with an open payment. */
+const WEBHOOK_WAIT_MS = 1_500;
 
 const paymentPage = new PaymentPage((text) => say(at("said"), "error", text));
 const orders = paymentPage.heard;
@@ -330,6 +332,17 @@ function lookAgain() {
   looks === 0 ? refreshTickets() : lookSoon();
 }
 
+/** A buyer often returns just before the webhook arrives. Waiting for it saves a call to the provider and a list of tickets. */
+function refreshAfterSnapshot() {
+  const hasOpenPayment = () => [...orders.values()].some((order) => order.stage === "open");
+  if (looks === 0 && hasOpenPayment()) {
+    // If the order changes meanwhile, `take` refreshes the page.
+    setTimeout(() => !isStopped && hasOpenPayment() && lookAgain(), WEBHOOK_WAIT_MS);
+  } else {
+    lookAgain();
+  }
+}
+
 /** Shows the payments of archived events. They come from the database, so they are loaded only on request. */
 async function showArchived() {
   /** @type {OwnOrders[]} */
@@ -358,7 +371,7 @@ function watch() {
       own.orders.forEach((order) => paymentPage.hear(order));
       at("number").textContent = own.user;
       show(at("number-part"), true);
-      lookAgain();
+      refreshAfterSnapshot();
     },
     onEvent: (type, data) => {
       if (type === "own_order_changed") {

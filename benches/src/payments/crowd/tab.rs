@@ -17,6 +17,8 @@ use super::network::{Deadline, Network, WebSocket};
 use super::visit::{Action, SEATS_TOPIC, Step, Visit, fill};
 
 const PING_INTERVAL: Duration = Duration::from_secs(20);
+/// The timer of `orders.js`.
+const WEBHOOK_WAIT: Duration = Duration::from_millis(1_500);
 /// No other request has this ID.
 const PING: &str = r#"{"type":"ping","id":0}"#;
 const EACH_TICKET: &str = "$each_ticket";
@@ -150,6 +152,14 @@ impl Tab {
                     self.poll(Instant::now()).await?;
                 }
                 Step::Leave => self.leave(),
+                Step::AwaitWebhook => {
+                    let end = Instant::now() + WEBHOOK_WAIT;
+                    while Instant::now() < end
+                        && self.order().is_some_and(|order| order.stage == "open")
+                    {
+                        self.poll(end).await?;
+                    }
+                }
             }
         }
         Ok(())

@@ -52,6 +52,7 @@ pub(super) enum Step {
     },
     Reconnect,
     Leave,
+    AwaitWebhook,
 }
 
 impl Step {
@@ -74,7 +75,8 @@ impl Step {
             }
             ("RECONNECT", "") => Self::Reconnect,
             ("LEAVE", "") => Self::Leave,
-            _ => bail!("a step is GET, POST, SEND, RECONNECT or LEAVE"),
+            ("AWAIT_WEBHOOK", "") => Self::AwaitWebhook,
+            _ => bail!("a step is GET, POST, SEND, AWAIT_WEBHOOK, RECONNECT or LEAVE"),
         })
     }
 }
