@@ -188,7 +188,10 @@ impl Gateway {
             metrics_text: MetricsText::default(),
             connections: Connections::default(),
             admission: Admission::new(settings.work_max, settings.work_bytes_max),
-            overload: Overload::new(Handle::current().metrics().num_workers()),
+            overload: Overload::new(
+                Handle::current().metrics().num_workers(),
+                settings.connections_max,
+            ),
             body_budget: BodyBudget::new(settings.body_memory_bytes_max),
             quotas: Quotas::new(seed),
             readiness: Readiness::default(),

@@ -209,16 +209,12 @@ async fn accept_tls(
     offer: Offer,
 ) -> io::Result<TlsStream<TcpStream>> {
     let mut accepting = pin!(encryption.accept(stream, offer));
-    let first_step = poll_fn(|cx| {
-        Poll::Ready(match overload.admit_handshake() {
-            true => accepting.as_mut().poll(cx),
-            false => Poll::Ready(Err(io::Error::other("the gateway is overloaded"))),
-        })
-    });
-    let progress = overload.handshakes.run(first_step).await;
+    let first_step = poll_fn(|cx| Poll::Ready(accepting.as_mut().poll(cx)));
+    let progress = overload.run_handshake(first_step).await;
     match progress {
-        Poll::Ready(result) => result,
-        Poll::Pending => overload.connections.run(accepting).await,
+        None => Err(io::Error::other("the gateway is overloaded")),
+        Some(Poll::Ready(result)) => result,
+        Some(Poll::Pending) => overload.connections.run(accepting).await,
     }
 }
 
@@ -230,6 +226,13 @@ async fn serve_tls(
     encryption: &TlsTerminator,
     permits: (ConnectionPermit, Peer),
 ) {
+    let is_admitted = tokio::select! {
+        is_admitted = shared.overload.admit_visitor(permits.1.address) => is_admitted,
+        () = shared.tasks.stopping.cancelled() => false,
+    };
+    if !is_admitted {
+        return;
+    }
     let handshake = shared.edge.handshakes.begin();
     let timeout = Duration::from_millis(shared.settings.edge.header_timeout_ms);
     // A proxy would put many clients on one connection, where they would share one turn in the run queue, and one slow reader's timeout.

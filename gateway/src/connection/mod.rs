@@ -14,6 +14,7 @@
 
 pub(crate) mod accept;
 mod admission;
+mod arrivals;
 mod connections;
 mod console_socket;
 mod dispatch;

@@ -3,12 +3,15 @@
 //! Invariant: a request is checked once, before it starts, so a rejected request has done nothing. The design is in
 //! `docs/operating/overload.md`.
 
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use grid::CommandClass;
 use metrics::Counter;
+use tokio::sync::Semaphore;
 
+use super::arrivals::Arrivals;
 use super::run_queue::{RoundSize, RunQueue};
 use super::standing_queue::DELAY_TARGET;
 use crate::edge::Rng;
@@ -30,12 +33,16 @@ const HANDSHAKES_ROUND: RoundSize = RoundSize {
 /// Above [`DELAY_TARGET`], at which new connections are rejected, so that those go first.
 const CONNECTED_DELAY_MAX: Duration = Duration::from_millis(150);
 /// Much longer, because a client without a TLS session cannot be told when to return.
-const HANDSHAKE_DELAY_MAX: Duration = Duration::from_secs(2);
+const HANDSHAKE_DELAY_MAX: Duration = Duration::from_secs(4);
+/// For each thread. Further handshakes wait outside the run queue, where those that time out use no turn.
+const QUEUED_HANDSHAKES_MAX: usize = 64;
+/// Waiting visitors may take the gateway's connection slots divided by this.
+const VISITOR_SLOTS_DIVISOR: usize = 3;
 
 /// The fixed-point value of a share of 100 %.
 const ALL: u64 = 1 << 24;
 /// The share of rejections is a moving average over about this many requests.
-const SHARE_WINDOW: u64 = 1_024;
+const SHARE_WINDOW: u64 = 256;
 /// Some requests succeed even if rejections cannot shorten the queue, as when clients ignore the retry delay.
 const REJECTED_SHARE_MAX: u64 = ALL / 16 * 15;
 /// A rejection costs a good part of what a success costs. The retry delay therefore grows with the share of rejections, and is
@@ -43,8 +50,8 @@ const REJECTED_SHARE_MAX: u64 = ALL / 16 * 15;
 const LONGEST_RETRY_SHARE: u64 = ALL / 4;
 /// The retry delay while rejections are rare, before jitter takes up to half of it off.
 const SHORTEST_RETRY_MS: u64 = 1_000;
-/// Within the client libraries' default deadlines, so that they do retry.
-const LONGEST_RETRY_MS: u64 = 10_000;
+/// Long enough that the retries of 10,000 clients take only a small part of a core.
+const LONGEST_RETRY_MS: u64 = 20_000;
 
 /// A request's rank under overload, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,17 +80,21 @@ pub(crate) struct Overload {
     /// Runs HTTP connections and WebSocket sessions.
     pub(super) connections: RunQueue,
     /// Runs the first step of TLS handshakes, which has the signature.
-    pub(super) handshakes: RunQueue,
+    handshakes: RunQueue,
+    handshake_places: Semaphore,
+    arrivals: Arrivals,
     connected: Shedder,
     new_connections: Shedder,
     rejected_handshakes: Counter,
 }
 
 impl Overload {
-    pub(crate) fn new(threads: usize) -> Self {
+    pub(crate) fn new(threads: usize, connections_max: usize) -> Self {
         Self {
             connections: RunQueue::new("connections", CONNECTIONS_ROUND, threads),
             handshakes: RunQueue::new("handshakes", HANDSHAKES_ROUND, threads),
+            handshake_places: Semaphore::new(QUEUED_HANDSHAKES_MAX * threads),
+            arrivals: Arrivals::new(connections_max / VISITOR_SLOTS_DIVISOR),
             connected: Shedder::new("connected", CONNECTED_DELAY_MAX),
             new_connections: Shedder::new("new_connection", DELAY_TARGET),
             rejected_handshakes: shed_counter("handshake"),
@@ -92,7 +103,14 @@ impl Overload {
 
     /// Runs for the lifetime of the gateway.
     pub(crate) async fn drive(&self) {
-        tokio::join!(self.connections.drive(), self.handshakes.drive());
+        let arrivals = self.arrivals.drive(|| self.take_congestion());
+        tokio::join!(self.connections.drive(), self.handshakes.drive(), arrivals);
+    }
+
+    fn take_congestion(&self) -> bool {
+        [&self.connections, &self.handshakes]
+            .map(RunQueue::take_congestion)
+            .contains(&true)
     }
 
     /// # Errors
@@ -110,8 +128,22 @@ impl Overload {
         ))
     }
 
-    pub(super) fn admit_handshake(&self) -> bool {
-        let is_admitted = self.handshakes.standing_delay() < HANDSHAKE_DELAY_MAX;
+    /// Runs the first step of a TLS handshake. `None` if its turn does not come in time.
+    pub(super) async fn run_handshake<F: Future + Unpin>(&self, step: F) -> Option<F::Output> {
+        let place = tokio::time::timeout(HANDSHAKE_DELAY_MAX, self.handshake_places.acquire());
+        let Ok(_place) = place.await else {
+            self.rejected_handshakes.increment(1);
+            return None;
+        };
+        Some(self.handshakes.run(step).await)
+    }
+
+    /// Waits until a TLS connection from this address may begin. Returns false if it must be closed.
+    pub(super) async fn admit_visitor(&self, address: IpAddr) -> bool {
+        let is_admitted = self
+            .arrivals
+            .admit(address, || self.take_congestion())
+            .await;
         if !is_admitted {
             self.rejected_handshakes.increment(1);
         }
@@ -174,7 +206,7 @@ mod tests {
 
     #[test]
     fn new_connections_are_rejected_first_and_finishing_work_never() {
-        let overload = Overload::new(1);
+        let overload = Overload::new(1, 1_000);
         let rejected_at = |delay_ms: u64| {
             let delay = Duration::from_millis(delay_ms);
             [
@@ -202,7 +234,7 @@ mod tests {
             (SHORTEST_RETRY_MS, LONGEST_RETRY_MS)
         );
         let admitted = 1_600 - waits(1_600, DELAY_TARGET).len();
-        assert!((95..=105).contains(&admitted), "{admitted}");
+        assert!((90..=105).contains(&admitted), "{admitted}");
         assert!(waits(20_000, Duration::ZERO).is_empty());
         assert_eq!(waits(1, DELAY_TARGET), [SHORTEST_RETRY_MS]);
     }

@@ -9,7 +9,7 @@
 
 use std::collections::VecDeque;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
@@ -21,6 +21,11 @@ use super::standing_queue::StandingQueue;
 
 /// The next round starts after this long even if a long task occupies the driver's thread, so that other threads do not idle.
 const YIELD_TIME_MAX: Duration = Duration::from_millis(2);
+
+/// A queue is congested while this many tasks wait, the oldest for this long. New visitors are then slowed, well before any request
+/// is rejected.
+const CONGESTED_WAITING_MIN: usize = 24;
+const CONGESTED_DELAY_MIN: Duration = Duration::from_millis(25);
 
 /// The size of a round, for each thread of the runtime.
 #[derive(Clone, Copy, Debug)]
@@ -40,6 +45,9 @@ pub(super) struct RunQueue {
     spent_ns: AtomicU64,
     turns: AtomicU64,
     has_waiters: AtomicBool,
+    was_congested: AtomicBool,
+    /// All tasks that run in this queue, ready or not.
+    tasks: AtomicUsize,
     standing_delay_ms: AtomicU64,
     /// Tickets are numbered in arrival order. Those below this number may take their turn.
     released: AtomicU64,
@@ -65,6 +73,8 @@ impl RunQueue {
             spent_ns: AtomicU64::new(0),
             turns: AtomicU64::new(0),
             has_waiters: AtomicBool::new(false),
+            was_congested: AtomicBool::new(false),
+            tasks: AtomicUsize::new(0),
             standing_delay_ms: AtomicU64::new(0),
             released: AtomicU64::new(0),
             open_tickets: AtomicU64::new(0),
@@ -76,6 +86,7 @@ impl RunQueue {
 
     /// Polls `work` only in its turns. The result must stay in one task, because a waiter's waker is not updated.
     pub(super) fn run<F>(&self, work: F) -> Scheduled<'_, F> {
+        self.tasks.fetch_add(1, Ordering::Relaxed);
         Scheduled {
             queue: self,
             ticket: None,
@@ -85,6 +96,11 @@ impl RunQueue {
 
     pub(super) fn has_waiters(&self) -> bool {
         self.has_waiters.load(Ordering::Relaxed)
+    }
+
+    /// Whether the queue has been congested since the last call.
+    pub(super) fn take_congestion(&self) -> bool {
+        self.was_congested.swap(false, Ordering::Relaxed)
     }
 
     /// How long the tasks of the current round have waited, if the queue is [standing](StandingQueue); otherwise zero.
@@ -150,7 +166,11 @@ impl RunQueue {
             Some((since, _)) if count < waiting => now.saturating_duration_since(*since),
             _ => Duration::ZERO,
         };
-        let standing_ms = match state.standing.observe(now, delay, waiting) {
+        if waiting >= CONGESTED_WAITING_MIN && delay >= CONGESTED_DELAY_MIN {
+            self.was_congested.store(true, Ordering::Relaxed);
+        }
+        let tasks = self.tasks.load(Ordering::Relaxed);
+        let standing_ms = match state.standing.observe(now, delay, waiting, tasks) {
             true => delay.as_millis() as u64,
             false => 0,
         };
@@ -209,6 +229,12 @@ pub(super) struct Scheduled<'a, F> {
     queue: &'a RunQueue,
     ticket: Option<Ticket<'a>>,
     work: F,
+}
+
+impl<F> Drop for Scheduled<'_, F> {
+    fn drop(&mut self) {
+        self.queue.tasks.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl<F: Future + Unpin> Future for Scheduled<'_, F> {
@@ -319,6 +345,7 @@ mod tests {
             delays.push(queue.standing_delay());
             assert_eq!(poll_all(&mut tasks).len(), 2);
         }
+        assert!(queue.take_congestion() && !queue.take_congestion());
         assert_eq!(delays[0], Duration::ZERO);
         assert!(delays[9] >= Duration::from_secs(10));
         assert_eq!(queue.standing_delay(), Duration::ZERO);

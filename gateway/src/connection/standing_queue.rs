@@ -10,8 +10,9 @@ pub(super) const DELAY_TARGET: Duration = Duration::from_millis(100);
 const GRACE_PERIOD: Duration = Duration::from_millis(200);
 /// One round counts at most this much towards the grace period. The process was probably not running for the rest.
 const ROUND_TIME_MAX: Duration = Duration::from_millis(50);
-/// An overload begins only with this many waiting connections. With fewer, the delay comes from the machine.
-const WAITING_TO_BEGIN_MIN: usize = 512;
+/// An overload begins only with this many open connections. With fewer, the delay comes from the machine.
+const CONNECTIONS_MIN: usize = 512;
+const WAITING_TO_BEGIN_MIN: usize = 128;
 /// Rejections shorten the queue, so an overload continues with fewer.
 const WAITING_TO_CONTINUE_MIN: usize = 64;
 /// An overload that returns within this time continues. A new grace period would let the queue grow again.
@@ -26,7 +27,13 @@ pub(super) struct StandingQueue {
 
 impl StandingQueue {
     /// Records a round whose oldest task has waited for `delay`. Returns whether the queue is standing.
-    pub(super) fn observe(&mut self, now: Instant, delay: Duration, waiting: usize) -> bool {
+    pub(super) fn observe(
+        &mut self,
+        now: Instant,
+        delay: Duration,
+        waiting: usize,
+        connections: usize,
+    ) -> bool {
         let continues = self
             .last_standing
             .is_some_and(|at| now - at < RECENT_OVERLOAD);
@@ -34,7 +41,10 @@ impl StandingQueue {
             true => WAITING_TO_CONTINUE_MIN,
             false => WAITING_TO_BEGIN_MIN,
         };
-        if delay < DELAY_TARGET || waiting < waiting_min {
+        if delay < DELAY_TARGET
+            || waiting < waiting_min
+            || (!continues && connections < CONNECTIONS_MIN)
+        {
             self.long = None;
             return false;
         }
@@ -64,7 +74,7 @@ mod tests {
             for _ in 0..rounds {
                 now += Duration::from_millis(round_ms);
                 let delay = Duration::from_millis(delay_ms);
-                standing += usize::from(queue.observe(now, delay, waiting));
+                standing += usize::from(queue.observe(now, delay, waiting, waiting));
             }
             standing
         })
