@@ -46,6 +46,7 @@ def correctness(run: Any) -> list[Row]:
         Row("buyers with tickets", ends.get("paid", 0), least=1),
         Row("buyers who used HTTP/2", run["crowd"]["people_with_http2"]),
         Row("buyers who paid and have none", run["crowd"]["without_tickets"], most=0),
+        Row("buyers who gave up before the event's page had loaded", ends.get("not_connected", 0)),
         Row("visits that ended with an error", ends.get("failed", 0), most=0),
         Row("requests that buyers had to repeat themselves", run["crowd"]["missed_deadlines"]),
         Row("differences between provider, grid and SQL", len(run["settled"]["differences"]), most=0),
@@ -134,6 +135,7 @@ def arrivals(part: Any) -> list[Row]:
     return [
         Row("the nodes' ms for an arrival", cost_ms(run)),
         Row(f"cores for {ARRIVALS_PER_S:,} arrivals a second, calculated", cost_ms(run) * ARRIVALS_PER_S / 1000),
+        Row("buyers without the event's page", run["crowd"]["ends"].get("not_connected", 0), most=0),
         Row("visits that ended with an error", run["crowd"]["ends"].get("failed", 0), most=0),
     ]
 

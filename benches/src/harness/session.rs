@@ -28,7 +28,7 @@ const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(20);
 const RETRY_PAUSE_MAX: Duration = Duration::from_millis(500);
 /// The longest retry delay that an overloaded gateway requests. Longer ones, as for a quota, are cut to it.
-pub(crate) const RETRY_AFTER_MAX: Duration = Duration::from_secs(10);
+pub(crate) const RETRY_AFTER_MAX: Duration = Duration::from_secs(20);
 /// For connections with a token. It equals the time that a gateway waits for a request's headers.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use reqwest::StatusCode;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use uuid::Uuid;
 
 use super::network::Network;
@@ -23,6 +23,8 @@ const TYPING: f64 = 0.1;
 const PAYING: f64 = 0.8;
 /// These four are the timers of `event.js` and `checkoutqueue.js`.
 const SLOW_MAP_AFTER: Duration = Duration::from_secs(3);
+/// How long a buyer still waits for the event's page once the others give up.
+const LAST_PAGE_WAIT: Duration = Duration::from_secs(10);
 const READ_QUEUE_AFTER: Duration = Duration::from_secs(2);
 const READ_QUEUE_PAUSE_MIN: Duration = Duration::from_secs(4);
 const READ_QUEUE_PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -154,7 +156,11 @@ impl Buyer {
     async fn shop(&mut self, place: f64, shopping: Shopping) -> anyhow::Result<String> {
         let time = shopping.buying_time.mul_f64(0.5 + self.random.fraction());
         let give_up_at = self.shared.first_arrival + shopping.give_up_after;
-        self.arrive(place).await?;
+        let arriving = timeout_at(give_up_at + LAST_PAGE_WAIT, self.arrive(place));
+        let Ok(arrived) = arriving.await else {
+            return Ok("not_connected".to_owned());
+        };
+        arrived?;
         if shopping.has_room {
             self.perform(Action::SeeRoom).await?;
         }

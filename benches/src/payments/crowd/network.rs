@@ -28,6 +28,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF_FIRST: Duration = Duration::from_millis(300);
 const BACKOFF_MAX: Duration = Duration::from_secs(15);
+/// A browser's own timeout for a handshake, which applies to pages and their files.
+const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pages' `overloadWaitMs`.
 const OVERLOAD_WAIT: Duration = Duration::from_secs(60);
 /// How soon a person repeats a request that the page has given up.
@@ -202,10 +204,11 @@ impl Network {
             let mut sending = Vec::new();
             for path in &paths {
                 let (request, body) = self.request(method, path, key);
-                sending.push(timeout(
-                    REQUEST_TIMEOUT,
-                    self.pool.send(self.gateway, request, body),
-                ));
+                let limit = match path.starts_with("/v1/") {
+                    true => REQUEST_TIMEOUT,
+                    false => PAGE_TIMEOUT,
+                };
+                sending.push(timeout(limit, self.pool.send(self.gateway, request, body)));
             }
             let responses = join_all(sending).await;
             let mut requested: Option<Duration> = None;
