@@ -23,7 +23,7 @@ const IN_ORDER_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The rate changes once in this period.
 const PERIOD: Duration = Duration::from_millis(200);
 const RELEASE_INTERVAL: Duration = Duration::from_millis(20);
-const RATE_MIN_PER_S: f64 = 5.0;
+const RATE_MIN_PER_S: f64 = 2.0;
 const DECREASE_FACTOR: f64 = 0.7;
 const INCREASE_FACTOR: f64 = 1.15;
 /// The limit ends after this long without congestion or waiting visitors.
@@ -205,11 +205,11 @@ mod tests {
         let arrivals = Arrivals::new(1_000);
         let admitted = crowd(&arrivals, 60).await;
         let count = admitted.iter().filter(|is_in| **is_in).count();
-        assert!((120..130).contains(&count), "{count}");
-        assert_eq!([5, 500, 999].map(|at| admitted[at]), [true, false, true]);
+        assert!((48..54).contains(&count), "{count}");
+        assert_eq!([2, 500, 999].map(|at| admitted[at]), [true, false, true]);
         for _ in 0..10 {
             assert_eq!(
-                arrivals.admit(address(5), || true).now_or_never(),
+                arrivals.admit(address(2), || true).now_or_never(),
                 Some(true)
             );
         }

@@ -5,10 +5,11 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use grid::CommandClass;
 use metrics::Counter;
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::arrivals::Arrivals;
@@ -45,13 +46,12 @@ const ALL: u64 = 1 << 24;
 const SHARE_WINDOW: u64 = 256;
 /// Some requests succeed even if rejections cannot shorten the queue, as when clients ignore the retry delay.
 const REJECTED_SHARE_MAX: u64 = ALL / 16 * 15;
-/// A rejection costs a good part of what a success costs. The retry delay therefore grows with the share of rejections, and is
-/// longest from this share on.
-const LONGEST_RETRY_SHARE: u64 = ALL / 4;
-/// The retry delay while rejections are rare, before jitter takes up to half of it off.
-const SHORTEST_RETRY_MS: u64 = 1_000;
-/// Long enough that the retries of 10,000 clients take only a small part of a core.
-const LONGEST_RETRY_MS: u64 = 20_000;
+/// A rejection costs a third of what a success costs, so rejected clients are told to return at this rate for each thread. A few
+/// return at once, and thousands over many seconds.
+const RETURNS_PER_S: u32 = 150;
+const RETURN_WAIT_MAX: Duration = Duration::from_secs(19);
+/// Added to each retry delay, with as much again of jitter.
+const SHORTEST_RETRY_MS: u64 = 500;
 
 /// A request's rank under overload, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,6 +86,8 @@ pub(crate) struct Overload {
     connected: Shedder,
     new_connections: Shedder,
     rejected_handshakes: Counter,
+    next_return: Mutex<Instant>,
+    return_interval: Duration,
 }
 
 impl Overload {
@@ -98,6 +100,8 @@ impl Overload {
             connected: Shedder::new("connected", CONNECTED_DELAY_MAX),
             new_connections: Shedder::new("new_connection", DELAY_TARGET),
             rejected_handshakes: shed_counter("handshake"),
+            next_return: Mutex::new(Instant::now()),
+            return_interval: Duration::from_secs(1) / (RETURNS_PER_S * threads as u32),
         }
     }
 
@@ -116,16 +120,25 @@ impl Overload {
     /// # Errors
     /// `overloaded`, with a retry delay.
     pub(super) fn admit(&self, priority: Priority, rng: &Rng) -> Result<(), Failure> {
-        let Some(wait_ms) = self.shed(priority, self.connections.standing_delay()) else {
+        if !self.shed(priority, self.connections.standing_delay()) {
             return Ok(());
-        };
-        let jitter_ms = rng.unique() as u64 % (wait_ms / 2);
+        }
+        let jitter_ms = rng.unique() as u64 % SHORTEST_RETRY_MS;
+        let wait_ms = self.schedule_return(Instant::now()).as_millis() as u64;
         let text = "the gateway is overloaded: try again shortly";
         Err(Failure::retry_after(
             ErrorCode::Overloaded,
             text,
-            wait_ms - jitter_ms,
+            wait_ms + SHORTEST_RETRY_MS + jitter_ms,
         ))
+    }
+
+    /// Gives a rejected client the next free time, and returns the wait until then.
+    fn schedule_return(&self, now: Instant) -> Duration {
+        let mut next = self.next_return.lock();
+        let wait = next.saturating_duration_since(now).min(RETURN_WAIT_MAX);
+        *next = now + wait + self.return_interval;
+        wait
     }
 
     /// Runs the first step of a TLS handshake. `None` if its turn does not come in time.
@@ -150,10 +163,10 @@ impl Overload {
         is_admitted
     }
 
-    /// Returns the retry delay in ms if the request is rejected.
-    fn shed(&self, priority: Priority, delay: Duration) -> Option<u64> {
+    /// Returns whether the request is rejected.
+    fn shed(&self, priority: Priority, delay: Duration) -> bool {
         match priority {
-            Priority::Finishing => None,
+            Priority::Finishing => false,
             Priority::Connected => self.connected.shed(delay),
             Priority::NewConnection => self.new_connections.shed(delay),
         }
@@ -178,7 +191,7 @@ impl Shedder {
         }
     }
 
-    fn shed(&self, delay: Duration) -> Option<u64> {
+    fn shed(&self, delay: Duration) -> bool {
         let share = self.rejected_share.load(Ordering::Relaxed);
         let decayed = share - share.div_ceil(SHARE_WINDOW);
         if delay < self.delay_max || share >= REJECTED_SHARE_MAX {
@@ -186,13 +199,12 @@ impl Shedder {
             if share > 0 {
                 self.rejected_share.store(decayed, Ordering::Relaxed);
             }
-            return None;
+            return false;
         }
         let raised = decayed + ALL / SHARE_WINDOW;
         self.rejected_share.store(raised, Ordering::Relaxed);
         self.rejected.increment(1);
-        let added_ms = (LONGEST_RETRY_MS - SHORTEST_RETRY_MS) * share / LONGEST_RETRY_SHARE;
-        Some(LONGEST_RETRY_MS.min(SHORTEST_RETRY_MS + added_ms))
+        true
     }
 }
 
@@ -214,7 +226,7 @@ mod tests {
                 Priority::Connected,
                 Priority::NewConnection,
             ]
-            .map(|priority| overload.shed(priority, delay).is_some())
+            .map(|priority| overload.shed(priority, delay))
         };
         assert_eq!(rejected_at(120), [false, false, true]);
         assert_eq!(rejected_at(60_000), [false, true, true]);
@@ -222,20 +234,29 @@ mod tests {
     }
 
     #[test]
-    fn the_retry_delay_follows_the_share_of_rejections_and_some_requests_always_pass() {
+    fn some_requests_pass_whatever_the_delay() {
         let shedder = Shedder::new("test", DELAY_TARGET);
-        let waits = |requests: usize, delay: Duration| -> Vec<u64> {
-            (0..requests).filter_map(|_| shedder.shed(delay)).collect()
+        let admitted = |requests: usize| {
+            (0..requests)
+                .filter(|_| !shedder.shed(DELAY_TARGET))
+                .count()
         };
-        let onset = waits(4_000, DELAY_TARGET);
-        assert!(onset.is_sorted());
+        assert_eq!(admitted(500), 0);
+        admitted(4_000);
+        assert!((90..=105).contains(&admitted(1_600)));
+    }
+
+    #[test]
+    fn the_retry_delay_grows_with_the_number_of_rejected_clients() {
+        let (overload, now) = (Overload::new(1, 1_000), Instant::now());
+        let waits_s: Vec<_> = (0..9_000)
+            .map(|_| overload.schedule_return(now).as_secs())
+            .collect();
         assert_eq!(
-            (onset[0], onset[400]),
-            (SHORTEST_RETRY_MS, LONGEST_RETRY_MS)
+            [100, 1_600, 8_999].map(|client| waits_s[client]),
+            [0, 10, 19]
         );
-        let admitted = 1_600 - waits(1_600, DELAY_TARGET).len();
-        assert!((90..=105).contains(&admitted), "{admitted}");
-        assert!(waits(20_000, Duration::ZERO).is_empty());
-        assert_eq!(waits(1, DELAY_TARGET), [SHORTEST_RETRY_MS]);
+        let later = now + Duration::from_secs(20);
+        assert_eq!(overload.schedule_return(later), Duration::ZERO);
     }
 }

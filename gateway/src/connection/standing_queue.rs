@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 /// A queue with less delay is never standing.
 pub(super) const DELAY_TARGET: Duration = Duration::from_millis(100);
 /// How long a queue must have been served above the target before it is standing.
-const GRACE_PERIOD: Duration = Duration::from_millis(200);
+const GRACE_PERIOD: Duration = Duration::from_millis(100);
 /// One round counts at most this much towards the grace period. The process was probably not running for the rest.
 const ROUND_TIME_MAX: Duration = Duration::from_millis(50);
 /// An overload begins only with this many open connections. With fewer, the delay comes from the machine.
@@ -91,20 +91,20 @@ mod tests {
         let phases = [
             (1, 5, 120, 5_000),
             (1, pause, pause, 5_000),
-            (20, 5, pause, 2_000),
+            (8, 5, pause, 2_000),
         ];
         assert_eq!(standing_rounds(phases), [0; 3]);
     }
 
     #[test]
     fn bursts_do_not_add_up() {
-        let (burst, fast) = ((30, 5, 200, 5_000), (100, 5, 20, 5_000));
+        let (burst, fast) = ((15, 5, 200, 5_000), (100, 5, 20, 5_000));
         assert_eq!(standing_rounds([burst, fast, burst]), [0; 3]);
     }
 
     #[test]
     fn an_overload_gets_one_grace_period_and_ends_with_its_queue() {
-        let (long, shorter) = ((50, 5, 200, 5_000), (5, 5, 200, 100));
+        let (long, shorter) = ((30, 5, 200, 5_000), (5, 5, 200, 100));
         let (dip, calm) = ((1, 5, 20, 100), (1, 2_000, 0, 1));
         let phases = [long, dip, shorter, calm, shorter, long];
         assert_eq!(standing_rounds(phases), [10, 0, 5, 0, 0, 10]);
