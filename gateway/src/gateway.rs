@@ -12,7 +12,6 @@ use grid::jobs::JobSpec;
 use grid::{GridClient, RoutingClient};
 use grid_config::GatewaySettings;
 use processing_unit::Platform;
-use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 use crate::admin::extension::ConsoleBackend;
@@ -188,10 +187,7 @@ impl Gateway {
             metrics_text: MetricsText::default(),
             connections: Connections::default(),
             admission: Admission::new(settings.work_max, settings.work_bytes_max),
-            overload: Overload::new(
-                Handle::current().metrics().num_workers(),
-                settings.connections_max,
-            ),
+            overload: Overload::for_this_runtime(settings.connections_max),
             body_budget: BodyBudget::new(settings.body_memory_bytes_max),
             quotas: Quotas::new(seed),
             readiness: Readiness::default(),

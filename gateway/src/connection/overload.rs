@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use grid::CommandClass;
 use metrics::Counter;
 use parking_lot::Mutex;
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 use super::arrivals::Arrivals;
@@ -91,7 +92,11 @@ pub(crate) struct Overload {
 }
 
 impl Overload {
-    pub(crate) fn new(threads: usize, connections_max: usize) -> Self {
+    pub(crate) fn for_this_runtime(connections_max: usize) -> Self {
+        Self::new(Handle::current().metrics().num_workers(), connections_max)
+    }
+
+    fn new(threads: usize, connections_max: usize) -> Self {
         Self {
             connections: RunQueue::new("connections", CONNECTIONS_ROUND, threads),
             handshakes: RunQueue::new("handshakes", HANDSHAKES_ROUND, threads),
