@@ -882,13 +882,15 @@ export type CheckoutPace = {
   admissions_per_minute: number;
   /** How fast payment pages can be opened for the event. */
   pages_per_minute: number;
+  /** Whether the provider opens no pages at present. `pages_per_minute` then applies once it is back. */
+  provider_down?: boolean;
 };
 
 /** The status of an event's queue for payment pages. */
 export type CheckoutQueue = {
   /** At most this many orders come before the named order, or before a new one. Absent if the named order is not waiting. */
   ahead?: number;
-  /** The time that those orders take while the provider works, in seconds. Absent without `ahead` or `pace`. */
+  /** The time that those orders take, in seconds. Absent without `ahead` or `pace`, and while the provider is down. */
   estimate_s?: number;
   /** Absent until the event has had a queue or a waiting room. */
   pace?: CheckoutPace;
