@@ -74,7 +74,8 @@ impl Shares {
         is_down: bool,
     ) -> CheckoutPace {
         let pages = self.level.max(self.used_by(event) + self.spare).max(1.0);
-        let admissions = if is_down {
+        // Until a checkout waits, the event's buyers may be paying elsewhere.
+        let admissions = if is_down && event.waiting > 0 {
             0.0
         } else {
             let planned = pages * UTILISATION;
@@ -189,7 +190,7 @@ mod tests {
             [1_425, 1_125, 0]
         );
         assert_eq!(admissions(20, true), 0);
-        assert_eq!(admissions(0, true), 0);
+        assert_eq!(admissions(0, true), 1_425);
     }
 
     #[test]
