@@ -23,6 +23,8 @@ pub const LEVEL_OPERATORS: u16 = 27;
 pub const LEVEL_LARGE_UNITS: u16 = 28;
 /// Spaces store entries without a module.
 pub const LEVEL_SPACES: u16 = 29;
+/// A restored grid reconciles before it pays, money follows the buyer through repairs, and destructive acts have an author.
+pub const LEVEL_RECOVERY: u16 = 32;
 
 /// The newest level of a grid without applications. Released grids of that kind are at level 30.
-pub const LEVEL_NEWEST: u16 = 30;
+pub const LEVEL_NEWEST: u16 = LEVEL_RECOVERY;
