@@ -7,7 +7,7 @@
 use app_rules::ticketing::order::{CheckoutPace, PageDemand};
 
 /// The part of its share that a room plans to use. The rest absorbs random peaks.
-const UTILISATION: f64 = 0.95;
+const UTILISATION: f64 = 0.91;
 /// An event asks for enough pages to empty its queue in this many minutes.
 const QUEUE_DEMAND_MINUTES: f64 = 5.0 / 60.0;
 /// A queue of this duration is normal: it includes the requests in flight.
@@ -187,10 +187,10 @@ mod tests {
         };
         assert_eq!(
             [20, 138, 600].map(|waiting| admissions(waiting, false)),
-            [1_425, 1_125, 0]
+            [1_365, 1_065, 0]
         );
         assert_eq!(admissions(20, true), 0);
-        assert_eq!(admissions(0, true), 1_425);
+        assert_eq!(admissions(0, true), 1_365);
     }
 
     #[test]
