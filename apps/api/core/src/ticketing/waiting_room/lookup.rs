@@ -20,18 +20,6 @@ pub(super) async fn marker_of(
     query_marker(grid, event_id, query, read).await
 }
 
-/// The marker for estimating waits.
-pub(super) async fn forecast_of(
-    grid: &AppGrid,
-    event_id: Uuid,
-    read: Read,
-) -> Result<(Box<Marker>, ReadPosition), Failure> {
-    let query = Query::Marker {
-        event_id: EventId(event_id),
-    };
-    query_marker(grid, event_id, with_forecast(grid, query), read).await
-}
-
 /// Requests the room's expected rate, once all nodes know how to respond.
 pub(super) fn with_forecast(grid: &AppGrid, query: Query) -> Query {
     if grid.require(LEVEL_CHECKOUT_QUEUE, "a forecast").is_err() {
@@ -44,7 +32,7 @@ pub(super) fn with_forecast(grid: &AppGrid, query: Query) -> Query {
     }
 }
 
-async fn query_marker(
+pub(super) async fn query_marker(
     grid: &AppGrid,
     event_id: Uuid,
     query: Query,

@@ -10,7 +10,7 @@ use grid::jobs::Job;
 use tickets::TicketSigner;
 
 use super::lobby::Lobby;
-use super::lookup::{forecast_of, query_room, with_forecast};
+use super::lookup::{query_marker, query_room, with_forecast};
 use crate::grid::AppGrid;
 
 /// The interval between rounds of position updates, in ms.
@@ -45,7 +45,8 @@ async fn round(
     signer: &TicketSigner,
     event_id: EventId,
 ) -> Result<(), Failure> {
-    let (marker, read_position) = forecast_of(grid, event_id.0, Read::Stale).await?;
+    let query = with_forecast(grid, Query::Marker { event_id });
+    let (marker, read_position) = query_marker(grid, event_id.0, query, Read::Stale).await?;
     let now = Instant::now();
     let users = lobby.due_for_lookup(event_id, &marker.room, now, PLACES_PER_ROUND_MAX);
     for chunk in users.chunks(ROWS_MAX) {
