@@ -36,11 +36,14 @@ const SPACE_VIEW: &str = "";
 const IS_UNEXPIRED: &str =
     "coalesce(data #> '{value,expires_at}' > to_jsonb(extract(epoch FROM now()) * 1000), true)";
 
-/// Selects the rows of `unit_views`, each with whether its view still exists.
+/// Selects the rows of `unit_views`, each with whether its view still exists, and has grants if `$1` demands them.
+///
+/// `pg_restore --no-acl` leaves a view without an access list. A `REVOKE` leaves a list, and so is not undone.
 const EXISTING_VIEWS: &str = "SELECT unit, name, fingerprint, EXISTS (
          SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
          WHERE n.nspname = (CASE v.name WHEN '' THEN 'spaces' ELSE 'unit_' || v.unit END)::name
-           AND c.relname = (CASE v.name WHEN '' THEN v.unit ELSE v.name END)::name)
+           AND c.relname = (CASE v.name WHEN '' THEN v.unit ELSE v.name END)::name
+           AND (c.relacl IS NOT NULL OR NOT $1))
      FROM unit_views v";
 const EXISTING_COLUMNS: &str = "SELECT attname::text, format_type(atttypid, NULL) FROM pg_attribute
      WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum";
@@ -177,13 +180,14 @@ pub(crate) async fn plan(connection: &mut PgConnection) -> Result<Vec<Step>, sql
         sqlx::query_as("SELECT part, version, data::text FROM records WHERE kind = 'unit'")
             .fetch_all(&mut *connection)
             .await?;
+    let has_report_role = crate::reports::role_exists(connection).await?;
     let listed: Vec<(String, String, String, bool)> = sqlx::query_as(EXISTING_VIEWS)
+        .bind(has_report_role)
         .fetch_all(&mut *connection)
         .await?;
-    let has_report_role = crate::reports::role_exists(connection).await?;
     let mut existing: BTreeMap<_, _> = listed
         .into_iter()
-        .map(|(unit, name, fingerprint, exists)| ((unit, name), exists.then_some(fingerprint)))
+        .map(|(unit, name, fingerprint, intact)| ((unit, name), intact.then_some(fingerprint)))
         .collect();
     let mut steps = Vec::new();
     for (unit, version, record) in &units {

@@ -250,6 +250,16 @@ async fn readers_and_users_objects_delay_a_view_and_are_never_harmed() {
     let may_read = "SELECT has_table_privilege('An analyst', 'unit_shop.cart', 'SELECT')::text";
     assert_eq!(texts(sql, may_read).await, ["true"]);
 
+    let revoke = "REVOKE SELECT ON unit_shop.cart FROM grid_report";
+    // As after `pg_restore --no-acl`.
+    let restore = "UPDATE pg_class SET relacl = NULL WHERE oid = 'unit_shop.cart'::regclass";
+    let may_read = "SELECT has_table_privilege('grid_report', 'unit_shop.cart', 'SELECT')::text";
+    for (change, expected) in [(revoke, "false"), (restore, "true")] {
+        run(sql, change).await;
+        settle(sql).await;
+        assert_eq!(texts(sql, may_read).await, [expected], "{change}");
+    }
+
     write_next(position, sql, vec![deployed(None)]).await;
     settle(sql).await;
     let left = "SELECT viewname::text FROM pg_views WHERE schemaname = 'unit_shop'";
