@@ -9,6 +9,7 @@ use crate::codec::{self, CodecError};
 use crate::directives::Directives;
 use crate::idempotency::IdempotencyKey;
 use crate::relay::Delivery;
+use crate::restore::Restore;
 use crate::time::Timestamp;
 
 /// The version of the entry's layout, the first field of its encoding.
@@ -124,6 +125,7 @@ impl<'a> Entry<'a> {
     /// Reads the timestamp of an encoded entry without decoding its commands.
     pub fn stamp(bytes: &[u8]) -> Result<Timestamp, CodecError> {
         let (_, bytes) = Directives::split(bytes)?;
+        let (_, bytes) = Restore::split(bytes)?;
         let ((format, _level, now), _): ((u16, u16, Timestamp), _) = codec::decode_prefix(bytes)?;
         check_format(format)?;
         Ok(now)
@@ -135,6 +137,7 @@ impl<'a> Entry<'a> {
     /// [`CodecError::Version`] for an unknown format version, otherwise a decoding error.
     pub fn decode(bytes: &'a [u8]) -> Result<Self, CodecError> {
         let (_, bytes) = Directives::split(bytes)?;
+        let (_, bytes) = Restore::split(bytes)?;
         let (mut entry, rest): (Self, _) = codec::decode_borrowed_prefix(bytes)?;
         check_format(entry.format)?;
         if entry.format == ENTRY_FORMAT_DELIVERIES {

@@ -238,6 +238,11 @@ pub trait Partition: Any + Send + Sync {
     /// See [`PartitionState::apply_blank`].
     fn apply_blank(&mut self, index: u64) -> Result<(), ApplyError>;
 
+    /// See [`PartitionState::mark_restored`].
+    fn mark_restored(&mut self, restore: crate::Restore) {
+        let _ = restore;
+    }
+
     /// See [`PartitionState::last_step`].
     fn last_step(&self) -> Step {
         Step::Other
@@ -319,6 +324,10 @@ impl<S: Space> Partition for PartitionState<S> {
 
     fn apply_blank(&mut self, index: u64) -> Result<(), ApplyError> {
         Self::apply_blank(self, index)
+    }
+
+    fn mark_restored(&mut self, restore: crate::Restore) {
+        Self::mark_restored(self, restore);
     }
 
     fn last_step(&self) -> Step {

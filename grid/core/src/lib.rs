@@ -36,6 +36,7 @@ pub mod planted;
 pub mod planted_panic;
 pub mod position;
 pub mod relay;
+pub mod restore;
 pub mod sharded_map;
 pub mod snapshot;
 pub mod space;
@@ -57,6 +58,7 @@ pub use partition::{Applied, ApplyError, ChangeBatch, Outcome, PartitionState};
 pub use position::{Cursor, CursorParseError};
 pub use relay::messages::PartitionMessage;
 pub use relay::{Delivery, Post};
+pub use restore::Restore;
 pub use sharded_map::ShardedMap;
 pub use space::{
     ApplyContext, EntitySize, FeedKey, Part, Preparation, Skipped, SlowAnswer, Space, SpaceView,

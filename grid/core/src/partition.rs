@@ -13,6 +13,7 @@ use crate::entry::{Entry, LEVEL_FIRST};
 use crate::idempotency::{IdempotencyRecords, REPLIES_BYTES_MAX};
 use crate::key::PartitionId;
 use crate::relay::Post;
+use crate::restore::Restore;
 use crate::snapshot::PartitionView;
 use crate::space::{ApplyContext, Preparation, Space};
 use crate::state_hash::StateHash;
@@ -155,6 +156,11 @@ impl<S: Space> PartitionState<S> {
         self.outputs.step = Step::Other;
         let unreadable = |source| ApplyError::Unreadable { index, source };
         let (directives, bytes) = Directives::split(bytes).map_err(unreadable)?;
+        let (logged_restore, bytes) = Restore::split(bytes).map_err(unreadable)?;
+        if let Some(restore) = logged_restore {
+            self.post.outbox.mark_restored(restore, true);
+        }
+        let restore = self.post.outbox.restore();
         let entry = Entry::decode(bytes).map_err(unreadable)?;
         let feature_level = self.feature_level.max(entry.rules);
         if feature_level > S::RULES {
@@ -193,7 +199,8 @@ impl<S: Space> PartitionState<S> {
                 entry.entropy,
                 &mut changes,
             )
-            .with_memory_full(directives.is_memory_full),
+            .with_memory_full(directives.is_memory_full)
+            .with_restore(restore),
             skips: &directives.skips,
             messages_delivered: 0,
             has_budgets,
@@ -229,6 +236,11 @@ impl<S: Space> PartitionState<S> {
         self.advance_to(index)?;
         self.hash = self.hash.chain(index, self.clock.as_millis(), &[]);
         Ok(())
+    }
+
+    /// Makes this the first state of a restored grid, and holds its outbox.
+    pub fn mark_restored(&mut self, restore: Restore) {
+        self.post.outbox.mark_restored(restore, false);
     }
 
     fn advance_to(&mut self, index: u64) -> Result<(), ApplyError> {

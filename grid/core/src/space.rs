@@ -14,6 +14,7 @@ use crate::key::{PartitionId, Slot};
 use crate::relay::PendingSends;
 use crate::relay::messages::PartitionMessage;
 use crate::relay::outbox::OutboxJob;
+use crate::restore::Restore;
 use crate::time::Timestamp;
 use crate::wire_codec::{self, WireCodec};
 
@@ -356,6 +357,7 @@ pub struct ApplyContext<'a, C> {
     entropy: u128,
     drawn: u64,
     is_memory_full: bool,
+    restore: Option<Restore>,
     /// The work that was reported with [`Self::spend`].
     pub(crate) steps: u64,
     pub(crate) changes: &'a mut Vec<C>,
@@ -381,11 +383,25 @@ impl<'a, C> ApplyContext<'a, C> {
             entropy,
             drawn: 0,
             is_memory_full: false,
+            restore: None,
             steps: 0,
             changes,
             sending: PendingSends::default(),
             preparations: Vec::new(),
         }
+    }
+
+    /// Sets [`Self::restore`].
+    #[must_use]
+    pub fn with_restore(mut self, restore: Option<Restore>) -> Self {
+        self.restore = restore;
+        self
+    }
+
+    /// The restore that created this grid, if any. It is known from the grid's first entry on.
+    #[must_use]
+    pub fn restore(&self) -> Option<Restore> {
+        self.restore
     }
 
     /// Sets [`Self::is_memory_full`].

@@ -76,6 +76,13 @@ impl NodeClient {
         })
     }
 
+    /// The restore that created this grid. `None` also if this node has no loaded replica of the partition.
+    #[must_use]
+    pub fn restore(&self, partition: PartitionId) -> Option<grid_core::Restore> {
+        let member = self.replica(partition)?;
+        member.replica.read(|state| state.post().outbox().restore())
+    }
+
     /// The outbox job with this number. Returns `None` if it is finished or dead-lettered, or if this node is not the leader.
     #[must_use]
     pub fn job(&self, partition: PartitionId, number: u64) -> Option<Arc<OutboxJob>> {

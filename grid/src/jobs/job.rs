@@ -9,6 +9,7 @@ use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::spec::{JobSpec, RESTART};
@@ -36,6 +37,7 @@ struct Instance {
     /// Such as `partition 3`; empty for a job with one instance.
     label: String,
     health: Mutex<Health>,
+    is_held: watch::Receiver<bool>,
 }
 
 #[derive(Debug)]
@@ -117,7 +119,11 @@ impl Health {
 }
 
 impl Job {
-    pub(super) fn new(spec: &'static JobSpec, label: String) -> Self {
+    pub(super) fn new(
+        spec: &'static JobSpec,
+        label: String,
+        is_held: watch::Receiver<bool>,
+    ) -> Self {
         let health = Mutex::new(Health {
             phase: Phase::BetweenAttempts,
             reported: monotonic_now(),
@@ -130,6 +136,7 @@ impl Job {
             spec,
             label,
             health,
+            is_held,
         }))
     }
 
@@ -211,14 +218,37 @@ impl Job {
 
     /// Wraps the job's loop, so that its panic or early return is reported.
     pub fn run(&self, work: impl Future<Output = ()> + Send + 'static) -> Task {
-        Task {
-            job: self.clone(),
-            work: Box::pin(work),
+        let (job, work) = (self.clone(), Box::pin(work));
+        if !self.0.spec.is_outward {
+            return Task { job, work };
         }
+        let held = self.clone();
+        let work = Box::pin(async move {
+            if held.wait_for_release().await {
+                work.await;
+            }
+        });
+        Task { job, work }
+    }
+
+    /// Returns false if the registry was dropped while it was held.
+    async fn wait_for_release(&self) -> bool {
+        let mut is_held = self.0.is_held.clone();
+        if !*is_held.borrow() {
+            return true;
+        }
+        self.idle();
+        let is_released = is_held.wait_for(|is_held| !*is_held).await.is_ok();
+        self.0.health.lock().enter(Phase::BetweenAttempts);
+        is_released
     }
 
     /// Like [`Self::run`], for a loop on its own thread.
     pub fn run_blocking(&self, work: impl FnOnce()) {
+        assert!(
+            !self.0.spec.is_outward,
+            "an outward job needs `Job::run`, which holds it"
+        );
         self.reporting_panic(work);
         self.0.health.lock().enter(Phase::Ended);
     }

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::job::{Job, Task};
@@ -15,7 +16,10 @@ pub(super) const INSTANCES_MAX: usize = 4_096;
 
 /// A registry of jobs. It is cheap to clone. [`Router::jobs`](crate::Router::jobs) returns that of a node or a gateway.
 #[derive(Clone, Debug, Default)]
-pub struct Jobs(Arc<Mutex<Vec<Job>>>);
+pub struct Jobs {
+    listed: Arc<Mutex<Vec<Job>>>,
+    is_held: watch::Sender<bool>,
+}
 
 impl Jobs {
     /// The registry for jobs that start before the process has a grid client. Every node and gateway in the process reports them.
@@ -23,6 +27,17 @@ impl Jobs {
     pub fn process() -> &'static Self {
         static PROCESS: LazyLock<Jobs> = LazyLock::new(Jobs::default);
         &PROCESS
+    }
+
+    /// Holds or releases the [outward](JobSpec::outward) jobs. A task that has started is not stopped.
+    pub fn set_held(&self, is_held: bool) {
+        self.is_held.send_replace(is_held);
+    }
+
+    /// Whether outward effects are forbidden, because the grid is, or may be, restored and not released.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        *self.is_held.borrow()
     }
 
     /// Lists a job until the last clone of its handle is dropped. Pass its loop to [`Job::run`] or [`Job::run_blocking`].
@@ -82,14 +97,14 @@ impl Jobs {
     }
 
     fn instances(&self) -> Vec<JobStatus> {
-        let mut jobs = self.0.lock();
+        let mut jobs = self.listed.lock();
         jobs.retain(|job| job.is_listed(None));
         jobs.iter().map(Job::status).collect()
     }
 
     fn insert(&self, spec: &'static JobSpec, label: String) -> Job {
-        let job = Job::new(spec, label);
-        let mut jobs = self.0.lock();
+        let job = Job::new(spec, label, self.is_held.subscribe());
+        let mut jobs = self.listed.lock();
         jobs.retain(|other| other.is_listed(Some(&job)));
         if jobs.len() < INSTANCES_MAX {
             jobs.push(job.clone());

@@ -20,6 +20,7 @@ pub struct JobSpec {
     pub(super) timeout: Duration,
     pub(super) period: Option<Duration>,
     pub(super) explained_by: &'static [&'static str],
+    pub(super) is_outward: bool,
 }
 
 impl JobSpec {
@@ -35,6 +36,7 @@ impl JobSpec {
             timeout: TIMEOUT,
             period: None,
             explained_by: &[],
+            is_outward: false,
         }
     }
 
@@ -42,6 +44,14 @@ impl JobSpec {
     #[must_use]
     pub const fn internal(name: &'static str, purpose: &'static str) -> Self {
         Self::new(name, purpose, RESTART)
+    }
+
+    /// Declares that the job acts outside the grid and its database. Its task does not start while the registry
+    /// [is held](super::Jobs::set_held).
+    #[must_use]
+    pub const fn outward(mut self) -> Self {
+        self.is_outward = true;
+        self
     }
 
     /// Sets how long the job may fail before it counts as unhealthy. The default is 30 seconds.

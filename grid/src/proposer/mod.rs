@@ -21,7 +21,9 @@ use bytes::Bytes;
 use grid_core::directives::{Directives, Step};
 use grid_core::entry::{ENTRY_COMMANDS_MAX, ENTRY_DELIVERIES_MAX, ENTRY_FORMAT};
 use grid_core::erased::Outcomes;
-use grid_core::{CodecError, CommandRecord, Delivery, Entry, IdempotencyKey, SpaceKind, Timestamp};
+use grid_core::{
+    CodecError, CommandRecord, Delivery, Entry, IdempotencyKey, Restore, SpaceKind, Timestamp,
+};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -259,6 +261,7 @@ impl Proposer {
         let mut last_tick: Option<(Timestamp, Instant)> = None;
         let mut not_before = None;
         let mut may_tick = true;
+        let mut may_be_unlogged = true;
         loop {
             let slots = Arc::clone(&in_flight).acquire_many_owned(pipeline.slots());
             let Ok(permit) = slots.await else {
@@ -320,13 +323,22 @@ impl Proposer {
             let busy = self.utilisation.share();
             not_before = self.pacer.next_round(partition, weight, delay, busy, now);
             pipeline.record_entry(now, busy, || self.group.quorum_distance());
-            self.propose(batch, permit).await;
+            let mut restore = None;
+            // The flag spares all later entries the state's lock.
+            if may_be_unlogged
+                && let Some(unlogged) = self
+                    .replica
+                    .read_loaded(|state| state.post().outbox().unlogged_restore())
+            {
+                (restore, may_be_unlogged) = (unlogged, unlogged.is_some());
+            }
+            self.propose(batch, restore, permit).await;
         }
     }
 
     /// Encodes an entry with its directives. A client may retry a skipped command after its idempotency record has expired, so
     /// the skip is repeated.
-    fn encode(&self, entry: &Entry<'_>) -> Result<Vec<u8>, CodecError> {
+    fn encode(&self, entry: &Entry<'_>, restore: Option<Restore>) -> Result<Vec<u8>, CodecError> {
         let (partition, policy) = (self.replica.partition(), self.policy.borrow());
         let decisions = policy
             .decisions
@@ -346,14 +358,23 @@ impl Proposer {
                 .filter(is_retried)
                 .collect(),
         };
+        let bytes = match restore {
+            Some(restore) => restore.add_to(&entry.encode()?)?,
+            None => entry.encode()?,
+        };
         match directives == Directives::default() {
-            true => entry.encode(),
-            false => directives.add_to(&entry.encode()?),
+            true => Ok(bytes),
+            false => directives.add_to(&bytes),
         }
     }
 
     /// Proposes `batch` as one entry; an empty batch is a tick. No entry is proposed if all of its commands have timed out.
-    async fn propose(&self, batch: Vec<Submission>, permit: tokio::sync::OwnedSemaphorePermit) {
+    async fn propose(
+        &self,
+        batch: Vec<Submission>,
+        restore: Option<Restore>,
+        permit: tokio::sync::OwnedSemaphorePermit,
+    ) {
         let proposed_at = monotonic_now();
         let is_tick = batch.is_empty();
         let batch = EntryBatch::from_unexpired(batch, proposed_at);
@@ -394,7 +415,7 @@ impl Proposer {
         // No client waits for a tick or a pump checkpoint. If they counted, the pump would throttle itself on an idle grid.
         let has_client_work = !bodies.is_empty() || !deliveries.is_empty();
         let entry = entry.with_deliveries(deliveries);
-        let bytes = match self.encode(&entry) {
+        let bytes = match self.encode(&entry, restore) {
             Ok(bytes) => Bytes::from(bytes),
             Err(error) => {
                 tracing::error!(%error, "an entry could not be encoded");

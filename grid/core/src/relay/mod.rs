@@ -94,7 +94,7 @@ impl Post {
     pub(crate) fn restore(&mut self, section: PostSection) -> Result<(), CodecError> {
         match section {
             PostSection::Letters(section) => self.messages.restore(section),
-            PostSection::Errands(section) => self.outbox.restore(section),
+            PostSection::Errands(section) => self.outbox.load_section(section),
         }
     }
 

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::codec::CodecError;
+use crate::restore::Restore;
 use crate::time::Timestamp;
 
 /// The maximum number of unfinished jobs per partition, including dead-lettered ones.
@@ -94,6 +95,8 @@ pub struct Outbox {
     opened: u64,
     grid: Option<u128>,
     open: BTreeMap<u64, Arc<OutboxJob>>,
+    restore: Option<Restore>,
+    is_restore_logged: bool,
 }
 
 /// A snapshot section, written by [`Outbox::each_section`].
@@ -101,6 +104,7 @@ pub struct Outbox {
 pub(crate) enum OutboxSection {
     Head { opened: u64, grid: Option<u128> },
     Open(Arc<OutboxJob>),
+    Restored { restore: Restore, is_logged: bool },
 }
 
 impl Outbox {
@@ -114,6 +118,34 @@ impl Outbox {
     #[must_use]
     pub fn grid(&self) -> Option<u128> {
         self.grid
+    }
+
+    /// The restore that created this grid, if any.
+    #[must_use]
+    pub fn restore(&self) -> Option<Restore> {
+        self.restore
+    }
+
+    /// The restore that the leader must [add to its entries](Restore::add_to), because no applied entry has carried it yet.
+    #[must_use]
+    pub fn unlogged_restore(&self) -> Option<Restore> {
+        self.restore.filter(|_| !self.is_restore_logged)
+    }
+
+    /// Several entries may carry the same restore, and a later one must not undo a release.
+    pub(crate) fn mark_restored(&mut self, mut restore: Restore, is_logged: bool) {
+        self.is_restore_logged = is_logged;
+        if let Some(earlier) = self.restore {
+            if earlier.grid == restore.grid {
+                return;
+            }
+            // A grid that was never released has not dealt with its own lost period.
+            if self.grid != Some(earlier.grid.as_u128()) {
+                restore.state_at = restore.state_at.min(earlier.state_at);
+            }
+        }
+        self.grid = Some(restore.from_grid.as_u128());
+        self.restore = Some(restore);
     }
 
     /// The unfinished jobs, oldest first.
@@ -198,17 +230,25 @@ impl Outbox {
             opened: self.opened,
             grid: self.grid,
         })?;
+        if let Some(restore) = self.restore {
+            let is_logged = self.is_restore_logged;
+            sink(OutboxSection::Restored { restore, is_logged })?;
+        }
         for job in self.open.values() {
             sink(OutboxSection::Open(Arc::clone(job)))?;
         }
         Ok(())
     }
 
-    pub(crate) fn restore(&mut self, section: OutboxSection) -> Result<(), CodecError> {
+    pub(crate) fn load_section(&mut self, section: OutboxSection) -> Result<(), CodecError> {
         match section {
             OutboxSection::Head { opened, grid } => {
                 self.opened = opened;
                 self.grid = grid;
+            }
+            OutboxSection::Restored { restore, is_logged } => {
+                self.restore = Some(restore);
+                self.is_restore_logged = is_logged;
             }
             OutboxSection::Open(job) => {
                 self.open.insert(job.number, job);
@@ -221,6 +261,39 @@ impl Outbox {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_restore_holds_an_unused_outbox_once_and_keeps_an_unreleased_lost_period() {
+        let restore = |number: u64| {
+            let (grid, at) = (u128::from(number), Timestamp::from_millis(number));
+            Restore::new(
+                Uuid::from_u128(grid),
+                Uuid::from_u128(grid - 1),
+                at,
+                at,
+                false,
+            )
+        };
+        let (mut planted, mut outbox) = (Outbox::default(), Outbox::default());
+        planted.mark_restored(restore(2), false);
+        planted
+            .each_section(|section| outbox.load_section(section))
+            .expect("loaded");
+        assert_eq!(outbox.grid(), Some(1));
+        assert_eq!(outbox.unlogged_restore(), Some(restore(2)));
+
+        outbox.update(JobUpdate::RunBy { grid: 2 });
+        outbox.mark_restored(restore(2), true);
+        assert_eq!((outbox.grid(), outbox.unlogged_restore()), (Some(2), None));
+
+        outbox.mark_restored(restore(3), false);
+        outbox.mark_restored(restore(4), false);
+        let latest = outbox.restore().expect("restored");
+        assert_eq!(
+            (latest.grid, latest.state_at),
+            (restore(4).grid, restore(3).state_at)
+        );
+    }
 
     #[test]
     fn a_job_finishes_once_and_can_be_dead_lettered_and_retried() {
