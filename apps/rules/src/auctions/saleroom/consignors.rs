@@ -295,7 +295,7 @@ impl Sale {
         let statement = Statement {
             sale_id: self.sale_id,
             number,
-            reference: format!("{}-S{number:04}", self.document_prefix()),
+            reference: format!("{}-S{number:04}", self.document_prefix(context)),
             consignor,
             issued_at: context.now().into(),
             lines: settlements.into_iter().map(line).collect(),

@@ -21,6 +21,7 @@ use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::moment::Moment;
+use crate::payments::billing::{current_series, with_series};
 
 /// How long after the sale the staff can contact a bidder who may still become a buyer, in ms.
 const AFTER_SALE_MS: u64 = 30 * 86_400_000;
@@ -255,8 +256,9 @@ impl Sale {
     }
 
     /// The start of the printed numbers of the sale's documents.
-    pub(super) fn document_prefix(&self) -> String {
-        format!("{:012X}", self.sale_id.as_u128() >> 80)
+    pub(super) fn document_prefix(&self, context: Context) -> String {
+        let sale = format!("{:012X}", self.sale_id.as_u128() >> 80);
+        with_series(&sale, current_series(context).as_deref())
     }
 
     /// Stores a new invoice or credit note, and returns its number.
@@ -271,7 +273,7 @@ impl Sale {
         let invoice = Invoice {
             sale_id: self.sale_id,
             number,
-            reference: format!("{}-{number:04}", self.document_prefix()),
+            reference: format!("{}-{number:04}", self.document_prefix(context)),
             paddle: to.paddle,
             buyer: self.bidder(to.paddle).user,
             issued_at: context.now().into(),

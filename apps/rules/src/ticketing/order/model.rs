@@ -329,6 +329,9 @@ pub struct Refund {
     /// Whether the staff refunded an amount and left the tickets valid.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_partial: bool,
+    /// The number series of the refund's credit note, if the grid was restored before the refund.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub series: Option<String>,
 }
 
 /// Further details of a refund's status.

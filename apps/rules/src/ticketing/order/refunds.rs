@@ -22,6 +22,7 @@ use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_SPLIT_PAYMENT_REVERSAL};
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
 use crate::money::Money;
+use crate::payments::billing::current_series;
 use crate::payments::payment::{
     DisputeState, Item, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, Task,
     TaskResult,
@@ -51,6 +52,7 @@ fn new_refund(
         provider_reference: None,
         request: None,
         is_partial: false,
+        series: current_series(context),
     }
 }
 

@@ -78,7 +78,7 @@ pub struct ReplacedInvoice {
 /// The invoice of an order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TicketInvoice {
-    /// A prefix from the event's ID, and a number that has no gaps within the event.
+    /// A prefix from the event's ID, a series if the grid was restored, and a number that has no gaps within the event.
     pub number: String,
     /// The ID of the event.
     pub event_id: EventId,
@@ -125,4 +125,7 @@ pub(crate) struct IssuedInvoice {
     /// The number of the invoice that this one corrects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replaces: Option<u32>,
+    /// The number series, if a restored grid issued the invoice.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) series: Option<String>,
 }

@@ -13,7 +13,7 @@ use crate::feature_level::{LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
 use crate::ids::{Actor, EventId, HoldId};
 use crate::messages::{Context, write};
 use crate::money::Money;
-use crate::payments::billing::{Party, within};
+use crate::payments::billing::{Party, current_series, with_series, within};
 use crate::ticketing::box_office::BoxOfficeSpace;
 use crate::ticketing::order::{Order, OrderSpace, Stage};
 
@@ -93,6 +93,7 @@ pub(super) fn issue(
             lines: lines(order),
             refunds_before: order.refunds.len() as u32,
             replaces: current.map(|(number, _)| number),
+            series: current_series(context),
         };
         if !context.may_request() {
             return Err(Rejection::Busy {});
@@ -157,7 +158,13 @@ fn with_credit_notes(
     (number, issued): (u32, &IssuedInvoice),
     successor: Option<&IssuedInvoice>,
 ) -> ReplacedInvoice {
-    let number = format!("T{:08X}-{number}", order.event_id.0.as_fields().0);
+    let prefix = format!("T{:08X}", order.event_id.0.as_fields().0);
+    let prefix = with_series(&prefix, issued.series.as_deref());
+    let number = format!("{prefix}-{number}");
+    let note_number = |note: usize, series: Option<&str>| {
+        let later_series = series.filter(|_| series != issued.series.as_deref());
+        format!("{}-C{note}", with_series(&number, later_series))
+    };
     let tax_in = |money: Money| money.with(within(money.minor, issued.tax));
     let prices = issued.lines.iter().map(|line| line.price.minor);
     let total = order.total.with(prices.sum());
@@ -167,8 +174,8 @@ fn with_credit_notes(
     let refunds = refunds.filter(|refund| refund.payment_reference.is_none());
     let mut credit_notes: Vec<_> = (1..)
         .zip(refunds)
-        .map(|(note, refund): (u32, _)| TicketCreditNote {
-            number: format!("{number}-C{note}"),
+        .map(|(note, refund): (usize, _)| TicketCreditNote {
+            number: note_number(note, refund.series.as_deref()),
             issued_at: refund.since,
             seats: refund.seats.clone(),
             total: refund.money,
@@ -180,7 +187,7 @@ fn with_credit_notes(
         let credited: i64 = credit_notes.iter().map(|note| note.total.minor).sum();
         let credited_tax: i64 = credit_notes.iter().map(|note| note.tax.minor).sum();
         credit_notes.push(TicketCreditNote {
-            number: format!("{number}-C{}", credit_notes.len() + 1),
+            number: note_number(credit_notes.len() + 1, successor.series.as_deref()),
             issued_at: successor.issued_at,
             seats: Vec::new(),
             total: total.with(total.minor - credited),
