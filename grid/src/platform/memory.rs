@@ -91,13 +91,19 @@ fn field(text: &str, name: &str) -> Option<u64> {
 fn cgroup_limit_files(root: &Path, memberships: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for line in memberships.lines() {
-        let (mount, group, name) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
-            ["0", "", group] => ("", group, "memory.max"),
-            [_, "memory", group] => ("memory", group, "memory.limit_in_bytes"),
+        let (mount, group, names) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
+            // Above `memory.high` the kernel throttles the process, which then misses its heartbeats.
+            ["0", "", group] => ("", group, &["memory.max", "memory.high"][..]),
+            [_, "memory", group] => ("memory", group, &["memory.limit_in_bytes"][..]),
             _ => continue,
         };
-        let groups = Path::new(group.trim_start_matches('/')).ancestors();
-        files.extend(groups.map(|group| root.join(mount).join(group).join(name)));
+        for group in Path::new(group.trim_start_matches('/')).ancestors() {
+            files.extend(
+                names
+                    .iter()
+                    .map(|name| root.join(mount).join(group).join(name)),
+            );
+        }
     }
     files.retain(|file| cgroup_share(file, 0).is_some());
     files
@@ -109,15 +115,15 @@ fn cgroup_share(limit_file: &Path, own_bytes: u64) -> Option<u64> {
     let limit = field(&read_to_string(limit_file).ok()?, "")
         .filter(|limit| *limit < MemoryReading::UNLIMITED)?;
     let statistics = read_to_string(limit_file.with_file_name("memory.stat")).unwrap_or_default();
-    let names: &[&str] = match limit_file.ends_with("memory.max") {
-        true => &[
+    let names: &[&str] = match limit_file.ends_with("memory.limit_in_bytes") {
+        false => &[
             "anon ",
             "shmem ",
             "sock ",
             "pagetables ",
             "slab_unreclaimable ",
         ],
-        false => &["total_rss ", "total_shmem "],
+        true => &["total_rss ", "total_shmem "],
     };
     let used: u64 = names
         .iter()
@@ -135,7 +141,9 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         for (path, text) in [
             ("pod/node/memory.max", "max\n"),
+            ("pod/node/memory.high", "max\n"),
             ("pod/memory.max", "1000\n"),
+            ("pod/memory.high", "900\n"),
             (
                 "pod/memory.stat",
                 "anon_thp 7\nanon 300\nfile 600\nshmem 50\n",
@@ -150,6 +158,6 @@ mod tests {
         }
         let files = cgroup_limit_files(root.path(), "0::/pod/node\n4:cpu:/pod\n7:memory:/old\n");
         let shares: Vec<_> = files.iter().map(|file| cgroup_share(file, 100)).collect();
-        assert_eq!(shares, [Some(750), Some(480)]);
+        assert_eq!(shares, [Some(750), Some(650), Some(480)]);
     }
 }
