@@ -33,7 +33,7 @@ const SIGNATURE_LIFE: Duration = Duration::from_secs(600);
 pub(super) struct Faults {
     /// The next upload of a second part never ends. The proxy clears this when it holds one.
     pub(super) hangs: AtomicBool,
-    /// Uploads lose their last byte.
+    /// Uploads lose their last byte, and the checksum by which the store would notice.
     pub(super) truncates: AtomicBool,
 }
 
@@ -56,6 +56,10 @@ async fn forward(
     let Ok(mut body) = to_bytes(body, usize::MAX).await else {
         return (StatusCode::BAD_REQUEST, HeaderMap::new(), Bytes::new());
     };
+    // As a bucket with Object Lock does.
+    if head.method == Method::PUT && !head.headers.contains_key("content-md5") {
+        return (StatusCode::BAD_REQUEST, HeaderMap::new(), Bytes::new());
+    }
     let url = format!("http://127.0.0.1:{port}{}", head.uri);
     if url.contains("partNumber=2") && faults.hangs.swap(false, Ordering::SeqCst) {
         std::future::pending::<()>().await;
@@ -63,6 +67,7 @@ async fn forward(
     if head.method == Method::PUT && faults.truncates.load(Ordering::SeqCst) {
         body.truncate(body.len() - 1);
         head.headers.remove(header::CONTENT_LENGTH);
+        head.headers.remove("content-md5");
     }
     // The signature covers the header `Host`, which is passed on.
     let request = http_client::plain()

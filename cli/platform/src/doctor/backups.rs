@@ -42,6 +42,16 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
             action: "give all nodes the same [backup] settings, and restart those that change".to_owned(),
         });
     }
+    if !status.damaged.is_empty() {
+        findings.push(Finding {
+            code: "backup_damaged",
+            severity: Severity::Notice,
+            subject: status.destination.clone(),
+            cause: "some stored backups cannot be restored".to_owned(),
+            evidence: status.damaged.clone(),
+            action: "see `grid backup list`; make them readable, or delete them".to_owned(),
+        });
+    }
     let age_s = status.age_s(*clock_ms);
     if age_s > 2 * status.interval_s + MARGIN_S {
         let newest = status
@@ -93,5 +103,7 @@ mod tests {
         scheduled["newest"] = json!({"at_ms": 280_000, "folder": "a", "bytes": 1});
         assert_eq!(codes(&scheduled, &scheduled), [""; 0]);
         assert_eq!(codes(&unscheduled, &scheduled), ["backup_settings_differ"]);
+        scheduled["damaged"] = json!(["b: p0.snap.age is missing"]);
+        assert_eq!(codes(&scheduled, &scheduled), ["backup_damaged"]);
     }
 }

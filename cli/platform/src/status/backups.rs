@@ -28,6 +28,9 @@ pub(crate) struct BackupStatus {
     /// Counts the grid's listings of the store, so that the latest `newest` wins whatever the clocks say.
     pub(crate) listings: u64,
     pub(crate) newest: Option<NewestBackup>,
+    /// The newest few backups that the latest listing found unusable, each with its problem.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) damaged: Vec<String>,
 }
 
 /// The grid's newest complete backup.
@@ -69,6 +72,7 @@ impl BackupStatus {
                 self.error = None;
             }
             (self.listings, self.newest) = (other.listings, other.newest.clone());
+            self.damaged.clone_from(&other.damaged);
         }
     }
 }

@@ -41,6 +41,8 @@ pub(crate) struct StoredBackup {
     /// The objects that the store lists, with their sizes.
     pub(super) objects: BTreeMap<String, u64>,
     pub(super) contents: Option<Contents>,
+    /// Why the store does not return the contents.
+    read_error: Option<String>,
 }
 
 impl StoredBackup {
@@ -50,6 +52,7 @@ impl StoredBackup {
             created_at,
             objects: BTreeMap::new(),
             contents: None,
+            read_error: None,
         }
     }
 
@@ -79,6 +82,9 @@ impl StoredBackup {
 
     /// Why the backup cannot be restored, as far as a listing shows.
     pub(crate) fn problem(&self) -> Option<String> {
+        if let Some(error) = &self.read_error {
+            return Some(format!("{CONTENTS} cannot be read: {error}"));
+        }
         let Some(contents) = &self.contents else {
             return Some(match self.is_finished() {
                 true => format!("{CONTENTS} is damaged"),
@@ -140,11 +146,40 @@ pub(crate) fn list(store: &dyn Store, grid_id: Option<Uuid>) -> io::Result<Vec<S
                 // Pruned since the listing, or truncated.
                 Err(error)
                     if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData) => {}
-                Err(error) => return Err(error),
+                Err(error) => {
+                    store.probe(&folder)?;
+                    backup.read_error = Some(error.to_string());
+                }
             }
         }
     }
-    Ok(backups.into_values().collect())
+    let mut backups: Vec<StoredBackup> = backups.into_values().collect();
+    join_histories(&mut backups);
+    Ok(backups)
+}
+
+/// A backup that was taken while all earlier ones were unreadable began a history. A common disk shows that it continues theirs.
+fn join_histories(backups: &mut [StoredBackup]) {
+    let mut by_disk: BTreeMap<(Uuid, String), String> = BTreeMap::new();
+    let mut by_name: BTreeMap<(Uuid, String), String> = BTreeMap::new();
+    for backup in backups {
+        let grid_id = backup.grid_id;
+        let Some(contents) = &mut backup.contents else {
+            continue;
+        };
+        let earlier = contents
+            .disks
+            .iter()
+            .find_map(|disk| by_disk.get(&(grid_id, disk.clone())));
+        let joined = earlier.unwrap_or(&contents.history).clone();
+        let joined = by_name
+            .entry((grid_id, contents.history.clone()))
+            .or_insert(joined);
+        contents.history.clone_from(joined);
+        for disk in &contents.disks {
+            by_disk.insert((grid_id, disk.clone()), contents.history.clone());
+        }
+    }
 }
 
 /// The history that a grid with these disks continues.
@@ -178,6 +213,12 @@ pub(crate) fn select<'a>(
     let newest = finished().next_back().ok_or_else(missing)?;
     let grids: BTreeSet<Uuid> = finished().map(|backup| backup.grid_id).collect();
     let histories: BTreeSet<&str> = finished().filter_map(StoredBackup::history).collect();
+    let precedes_history = |backup: &StoredBackup| {
+        backup.read_error.is_some()
+            && newest
+                .history()
+                .is_some_and(|first| backup.name().as_str() < first)
+    };
     let doubt = if grids.len() > 1 {
         format!(
             "the store has backups of the grids {}; add --of-grid, or",
@@ -185,6 +226,8 @@ pub(crate) fn select<'a>(
         )
     } else if histories.len() > 1 {
         "the grid has started again on new disks, so its newest backup may be empty;".to_owned()
+    } else if finished().any(precedes_history) {
+        "an unreadable backup may be of earlier disks, so the newest one may be empty;".to_owned()
     } else if newest.is_from_the_future() {
         format!("{} is dated in the future;", newest.name())
     } else {

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use super::catalogue::CONTENTS;
 use super::store::{Store, Upload};
 
 /// A key has a folder for its grid, and one for its backup.
@@ -56,7 +57,14 @@ impl Store for Directory {
             if found.is_file() {
                 objects.insert(key, found.len());
             } else if found.is_dir() && is_of_grid && folder.matches('/').count() < FOLDERS {
-                objects.extend(self.list(&format!("{key}/"))?);
+                match self.list(&format!("{key}/")) {
+                    Ok(inner) => objects.extend(inner),
+                    Err(error) if folder.is_empty() => return Err(error),
+                    // The catalogue fails to read this entry, and so shows the one backup as unusable.
+                    Err(_) => {
+                        objects.insert(format!("{key}/{CONTENTS}"), 1);
+                    }
+                }
             }
         }
         Ok(objects)

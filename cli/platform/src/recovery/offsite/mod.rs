@@ -10,9 +10,12 @@
 //! Invariants:
 //! * A backup without `contents.json` does not count. That object is written after all others have been read back.
 //! * A complete backup is deleted only after a newer one of the same history is complete.
+//! * An object that cannot be read or deleted affects only its own backup.
 //! * Nodes have no key that decrypts a backup.
 
 pub(crate) mod catalogue;
+mod content_md5;
+mod credentials;
 mod directory;
 pub(crate) mod encryption;
 mod retention;

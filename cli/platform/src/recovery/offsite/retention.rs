@@ -1,10 +1,12 @@
 //! The retention rule. It counts backups and not their age, so that a long outage expires nothing.
 
 use std::collections::BTreeSet;
+use std::io;
 
 use grid_config::BackupSettings;
 
 use super::catalogue::StoredBackup;
+use super::store::{LOCKED, Store};
 
 const DAY_S: i64 = 86_400;
 /// The Unix epoch was a Thursday.
@@ -38,4 +40,26 @@ pub(super) fn expired<'a>(
         }
     }
     expired
+}
+
+/// Deletes as many of the backups as the store permits. A locked one is no error: the next backup tries again.
+pub(super) fn prune<'a>(
+    store: &dyn Store,
+    backups: impl IntoIterator<Item = &'a StoredBackup>,
+) -> io::Result<()> {
+    let (mut result, mut locked) = (Ok(()), 0_u64);
+    for backup in backups {
+        match backup.delete(store) {
+            Ok(()) => {}
+            Err(error) if error.kind() == LOCKED => locked += 1,
+            Err(error) => {
+                store.probe(&format!("{}/", backup.grid_id))?;
+                result = Err(error);
+            }
+        }
+    }
+    if locked > 0 {
+        tracing::info!(locked, "old backups stay until the store's lock ends");
+    }
+    result
 }

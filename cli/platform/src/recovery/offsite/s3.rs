@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use grid_config::BackupSettings;
@@ -13,7 +12,9 @@ use rusty_s3::actions::{CreateMultipartUpload, ListObjectsV2};
 use rusty_s3::{Bucket, Credentials, Method, UrlStyle};
 use tokio::runtime::Runtime;
 
-use super::store::{PART_BYTES, Store, Upload};
+use super::content_md5::content_md5;
+use super::credentials::CredentialSource;
+use super::store::{LOCKED, PART_BYTES, Store, Upload};
 
 /// Enough for one part at 70 kB a second.
 const OBJECT_TIMEOUT: Duration = Duration::from_secs(120);
@@ -28,11 +29,14 @@ const SIGNATURE_LIFE_S: u64 = 900;
 const PAGES_MAX: usize = 500;
 const MESSAGE_CHARS_MAX: usize = 200;
 
+/// An error, and whether a retry may help.
+pub(super) type AttemptError = (io::Error, bool);
+
 pub(super) struct S3 {
     bucket: Bucket,
     /// Empty, or ends with a slash.
     prefix: String,
-    credentials_file: Option<PathBuf>,
+    credentials: CredentialSource,
     client: BoundedClient,
     /// Keeps TLS and copying on the caller's thread.
     runtime: Runtime,
@@ -90,29 +94,11 @@ impl S3 {
                 .split_terminator('/')
                 .flat_map(|segment| [segment, "/"])
                 .collect(),
-            credentials_file: settings.credentials_file.clone(),
+            credentials: CredentialSource::new(settings),
             client: BoundedClient::new(endpoint, settings.ca_file.as_deref(), limits)?,
             runtime: tokio::runtime::Builder::new_current_thread()
                 .enable_all()
                 .build()?,
-        })
-    }
-
-    fn credentials(&self) -> io::Result<Credentials> {
-        let Some(path) = &self.credentials_file else {
-            let missing = "the store's credentials are missing: set backup.credentials_file, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
-            return credentials_from(|name| std::env::var(name).ok())
-                .ok_or_else(|| io::Error::other(missing));
-        };
-        let unusable = |why: &str| {
-            io::Error::other(format!(
-                "the credentials in {} cannot be used: {why}",
-                path.display()
-            ))
-        };
-        let text = std::fs::read_to_string(path).map_err(|error| unusable(&error.to_string()))?;
-        parse_credentials(&text).ok_or_else(|| {
-            unusable("it needs the lines `aws_access_key_id = …` and `aws_secret_access_key = …`, without a profile or under [default]")
         })
     }
 
@@ -139,6 +125,9 @@ impl S3 {
         if let Some(range) = &call.range {
             request = request.header(header::RANGE, range);
         }
+        if call.method == Method::Put {
+            request = request.header("content-md5", content_md5(&call.body));
+        }
         // Some services want the length of an empty body too.
         if call.method == Method::Post {
             request = request.header(header::CONTENT_LENGTH, call.body.len());
@@ -161,12 +150,21 @@ impl S3 {
         };
         let mut attempt = 1;
         loop {
-            let credentials = self.credentials()?;
+            let mut pause = RETRY_PAUSE_MIN * 2_u32.pow(attempt - 1);
+            let current = self.credentials.current(jiff::Timestamp::now().as_second());
+            let credentials = match self.runtime.block_on(current) {
+                Ok(credentials) => credentials,
+                Err((_, true)) if attempt < ATTEMPTS_MAX => {
+                    attempt += 1;
+                    std::thread::sleep(pause);
+                    continue;
+                }
+                Err((error, _)) => return Err(error),
+            };
             let sending = Box::pin(self.client.send(self.sign(call, &credentials)?));
             let sent = self
                 .runtime
                 .block_on(async { tokio::time::timeout(timeout, sending).await });
-            let mut pause = RETRY_PAUSE_MIN * 2_u32.pow(attempt - 1);
             let error = match sent {
                 Err(_) => unreachable("it does not answer in time"),
                 Ok(Err(error)) => unreachable(&with_tls_advice(error.to_string())),
@@ -203,18 +201,40 @@ impl S3 {
     }
 }
 
-/// The text of an XML element, for the two responses that `rusty-s3` does not parse: errors, and lists of uploads.
-fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
+/// The text of an XML element, for the responses that `rusty-s3` does not parse: errors, lists of uploads, and sessions.
+pub(super) fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
     let (_, rest) = xml.split_once(&format!("<{name}>"))?;
     rest.split('<').next()
 }
 
-/// The error in a response, and whether a retry may help.
+/// A response's status, code and message, without the secrets that it may quote.
+pub(super) fn error_detail(status: u16, body: &str, secrets: &[&str]) -> String {
+    let [code, message] = ["Code", "Message"].map(|name| element(body, name).unwrap_or_default());
+    let mut detail = format!("{status} {code} {message}");
+    for secret in secrets.iter().copied().filter(|secret| !secret.is_empty()) {
+        detail = detail.replace(secret, "…");
+    }
+    detail.trim().chars().take(MESSAGE_CHARS_MAX).collect()
+}
+
+/// AWS accepts the deletion of a locked object, and adds a delete marker. Services without versions reject it, each in its own words.
+fn reports_lock(detail: &str) -> bool {
+    let detail = detail.to_ascii_lowercase();
+    [
+        "objectlockedbybucketpolicy",
+        "retentionpolicynotmet",
+        "by object lock",
+        "worm protected",
+    ]
+    .into_iter()
+    .any(|words| detail.contains(words))
+}
+
 fn rejection(
     call: &Call<'_>,
     response: &Response<Bytes>,
     credentials: &Credentials,
-) -> Option<(io::Error, bool)> {
+) -> Option<AttemptError> {
     let status = response.status();
     let body = || String::from_utf8_lossy(response.body());
     // Completing an upload can fail after the status 200 has been sent.
@@ -223,20 +243,23 @@ fn rejection(
     }
     let (body, status) = (body(), status.as_u16());
     let code = element(&body, "Code").unwrap_or_default();
-    let mut detail = format!(
-        "{status} {code} {}",
-        element(&body, "Message").unwrap_or_default()
-    );
-    for secret in [credentials.key(), credentials.secret()]
-        .into_iter()
-        .chain(credentials.token())
-    {
-        detail = detail.replace(secret, "…");
-    }
-    let detail: String = detail.trim().chars().take(MESSAGE_CHARS_MAX).collect();
+    let secrets = [
+        credentials.key(),
+        credentials.secret(),
+        credentials.token().unwrap_or_default(),
+    ];
+    let detail = error_detail(status, &body, &secrets);
+    let is_locked = call.method == Method::Delete && reports_lock(&detail);
     let is_full = status == 507 || code.contains("Quota") || code.contains("StorageFull");
     let (advice, may_pass) = match (status, code) {
         _ if is_full => ("it is full: free space or raise the quota", false),
+        _ if is_locked => ("wait until its retention ends", false),
+        (_, "BadDigest") => ("the upload was damaged in transit: check the network", true),
+        (_, "KMS.ThrottlingException") => ("raise the key service's request quota", true),
+        (400..500, _) if code.starts_with("KMS.") => (
+            "enable the object's server-side key, and permit its use",
+            false,
+        ),
         (_, "NoSuchBucket") => ("create the bucket, or correct backup.destination", false),
         (_, "RequestTimeTooSkewed") => ("correct this machine's clock", false),
         (_, "NoSuchKey" | "NoSuchUpload" | "InvalidRange") => {
@@ -257,6 +280,7 @@ fn rejection(
     };
     let kind = match code {
         "NoSuchKey" | "NoSuchUpload" => ErrorKind::NotFound,
+        _ if is_locked => LOCKED,
         _ => ErrorKind::Other,
     };
     let text = format!(
@@ -266,7 +290,7 @@ fn rejection(
     Some((io::Error::new(kind, text), may_pass))
 }
 
-fn with_tls_advice(mut error: String) -> String {
+pub(super) fn with_tls_advice(mut error: String) -> String {
     if error.contains("UnknownIssuer") {
         error.push_str("; name its CA's certificate in backup.ca_file or --store-ca-file");
     }
@@ -277,33 +301,6 @@ fn not_s3(error: impl std::fmt::Display) -> io::Error {
     io::Error::other(format!(
         "the store does not answer like S3 ({error}); check backup.endpoint"
     ))
-}
-
-fn credentials_from(lookup: impl Fn(&str) -> Option<String>) -> Option<Credentials> {
-    let value = |name: &str| {
-        let value = lookup(name)?.trim().trim_matches(['"', '\'']).to_owned();
-        (!value.is_empty()).then_some(value)
-    };
-    let (key, secret) = (value("AWS_ACCESS_KEY_ID")?, value("AWS_SECRET_ACCESS_KEY")?);
-    Some(match value("AWS_SESSION_TOKEN") {
-        Some(token) => Credentials::new_with_token(key, secret, token),
-        None => Credentials::new(key, secret),
-    })
-}
-
-/// Reads an environment file, or the default profile of an AWS credentials file.
-fn parse_credentials(text: &str) -> Option<Credentials> {
-    let (mut values, mut is_default) = (BTreeMap::new(), true);
-    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
-        if line.starts_with('[') {
-            is_default = line == "[default]";
-        } else if is_default
-            && let Some((name, value)) = line.trim_start_matches("export ").split_once('=')
-        {
-            values.insert(name.trim().to_ascii_uppercase(), value.to_owned());
-        }
-    }
-    credentials_from(|name| values.get(name).cloned())
 }
 
 impl Store for S3 {
@@ -357,18 +354,21 @@ impl Store for S3 {
             "",
             &[("prefix", prefix.as_str()), ("uploads", "")],
         ))?;
+        let mut result = Ok(());
         for upload in text.split("<Upload>").skip(1) {
             if let Some(key) = element(upload, "Key").filter(|key| key.starts_with(&prefix))
                 && let Some(id) = element(upload, "UploadId")
-            {
-                self.send_final(&Call::new(
+                && let Err(error) = self.send_final(&Call::new(
                     Method::Delete,
                     &key[self.prefix.len()..],
                     &[("uploadId", id)],
-                ))?;
+                ))
+            {
+                self.probe(folder)?;
+                result = Err(error);
             }
         }
-        Ok(())
+        result
     }
 }
 
@@ -432,19 +432,22 @@ mod tests {
     }
 
     #[test]
-    fn credentials_are_read_as_people_save_them() {
-        for text in [
-            "\u{feff}aws_access_key_id = a \r\naws_secret_access_key = b=\r\n",
-            "export AWS_ACCESS_KEY_ID=\"a\"\nAWS_SECRET_ACCESS_KEY='b='\nAWS_SESSION_TOKEN=\n",
-            "[default]\naws_access_key_id=a\naws_secret_access_key=b=\n[other]\naws_access_key_id=c\n",
+    fn a_lock_is_distinguished_from_a_missing_permission() {
+        for (code, message, is_locked) in [
+            ("ObjectLockedByBucketPolicy", "", true),
+            ("InvalidRequest", "Object is WORM protected", true),
+            ("AccessDenied", "object protected by object lock", true),
+            ("AccessDenied", "Access Denied", false),
         ] {
-            assert_eq!(
-                parse_credentials(text),
-                Some(Credentials::new("a", "b=")),
-                "{text}"
+            let body = format!("<Code>{code}</Code><Message>{message}</Message>");
+            let response = Response::builder().status(403_u16).body(Bytes::from(body));
+            let (call, key) = (
+                Call::new(Method::Delete, "a", &[]),
+                Credentials::new("AKIA", "hunter2"),
             );
+            let (error, _) = rejection(&call, &response.unwrap(), &key).unwrap();
+            assert_eq!(error.kind() == LOCKED, is_locked, "{error}");
         }
-        assert_eq!(parse_credentials("a:b"), None);
     }
 
     #[test]
@@ -456,6 +459,8 @@ mod tests {
             (507, "XMinioStorageFull", "it is full", false),
             (403, "QuotaExceeded", "it is full", false),
             (400, "ExpiredToken", "credentials", false),
+            (400, "BadDigest", "in transit", true),
+            (400, "KMS.DisabledException", "server-side key", false),
             (301, "PermanentRedirect", "backup.region", false),
         ] {
             let body = format!(" <Error><Code>{code}</Code><Message>hunter3</Message></Error>");

@@ -44,6 +44,8 @@ const LIST_PERIOD: Duration = Duration::from_secs(600);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(600);
 /// The thread gets a tenth of the processor time of a thread that serves requests.
 const NICENESS: i32 = 10;
+/// The most damaged backups that the status names.
+const DAMAGED_MAX: usize = 3;
 
 pub(crate) struct Schedule {
     settings: BackupSettings,
@@ -278,8 +280,8 @@ impl Schedule {
             return Ok(Outcome::NotDue);
         }
         // First, because the remains of failed attempts may be what fills the store. A failure here must not prevent the backup.
-        let mut unfinished = backups.iter().filter(|backup| !backup.is_finished());
-        let deleted = unfinished.try_for_each(|backup| backup.delete(store));
+        let unfinished = backups.iter().filter(|backup| !backup.is_finished());
+        let deleted = retention::prune(store, unfinished);
         let aborted = store.abort_uploads(&format!("{grid_id}/"));
 
         let mut draft = Draft::new(
@@ -312,7 +314,7 @@ impl Schedule {
             expired = expired.len(),
             "a backup is complete"
         );
-        let pruned = expired.iter().try_for_each(|backup| backup.delete(store));
+        let pruned = retention::prune(store, expired);
         let error = pruned.and(deleted).and(aborted).err();
         let cleanup_error = error.map(|error| {
             format!("the backup is complete, but old objects were not deleted: {error}")
@@ -329,7 +331,7 @@ impl Schedule {
     ) -> std::io::Result<Vec<StoredBackup>> {
         let backups = catalogue::list(store, Some(grid_id))?;
         let history = catalogue::history_of(&backups, disks);
-        let mut newest = None;
+        let (mut newest, mut damaged) = (None, Vec::new());
         for backup in backups.iter().filter(|backup| backup.is_finished()) {
             if let Some(problem) = backup.problem() {
                 tracing::warn!(
@@ -337,6 +339,7 @@ impl Schedule {
                     problem,
                     "a stored backup is damaged; check the store"
                 );
+                damaged.push(format!("{}: {problem}", backup.name()));
             } else if backup.history() == history.as_deref() && !backup.is_from_the_future() {
                 newest = Some(NewestBackup {
                     at_ms: u64::try_from(backup.created_at.as_millisecond()).unwrap_or(0),
@@ -348,6 +351,7 @@ impl Schedule {
         let mut status = self.status.lock();
         status.listings += 1;
         status.newest = newest;
+        status.damaged = damaged.into_iter().rev().take(DAMAGED_MAX).collect();
         Ok(backups)
     }
 }

@@ -10,6 +10,8 @@ use super::s3::S3;
 
 /// The most bytes of an object that one request carries. S3 wants at least 5 MiB in a part, and at most 10,000 parts.
 pub(super) const PART_BYTES: usize = 8 << 20;
+/// The kind of error for deleting an object whose retention has not ended.
+pub(super) const LOCKED: io::ErrorKind = io::ErrorKind::ResourceBusy;
 
 /// Keys are relative to the destination. A `folder` is empty, or ends with a slash.
 pub(crate) trait Store {
@@ -20,6 +22,10 @@ pub(crate) trait Store {
     fn create(&self, key: &str) -> io::Result<Box<dyn Upload + '_>>;
     /// A missing object is no error.
     fn delete(&self, key: &str) -> io::Result<()>;
+    /// Distinguishes an outage from one bad object, so that a caller does not wait for a timeout of each further object.
+    fn probe(&self, folder: &str) -> io::Result<()> {
+        self.list(&format!("{folder}probe/")).map(drop)
+    }
     /// Frees the parts of unfinished uploads that [`Self::list`] does not show.
     fn abort_uploads(&self, _folder: &str) -> io::Result<()> {
         Ok(())

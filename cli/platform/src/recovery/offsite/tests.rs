@@ -1,8 +1,8 @@
 //! Stored backups in a real directory. `tests/e2e/storage/scheduled_backups.rs` covers S3 and the schedule.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::Write;
+use std::io::{self, ErrorKind, Write};
 use std::path::PathBuf;
 
 use age::x25519::Identity;
@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::catalogue::{self, LATEST, StoredBackup};
 use super::directory::Directory;
-use super::store::{ObjectWriter, PART_BYTES};
+use super::store::{LOCKED, ObjectWriter, PART_BYTES, Store, Upload};
 use super::unpack::unpack;
 use super::upload::Draft;
 use super::{encryption, retention};
@@ -135,6 +135,73 @@ fn a_restored_or_empty_grid_neither_prunes_nor_hides_the_old_grids_backups() {
         assert_eq!(fixture.prune(0, 0), ["01T00", "01T02", "01T03"]);
         fixture.assert_refused(&fixture.key, 2, doubt);
     }
+}
+
+/// Fails to read and delete the backup of midnight.
+struct Faulty<'a>(&'a Directory, ErrorKind);
+
+impl Faulty<'_> {
+    fn store_for(&self, key: &str) -> io::Result<&Directory> {
+        match key.contains("T00") {
+            true => Err(self.1.into()),
+            false => Ok(self.0),
+        }
+    }
+}
+
+impl Store for Faulty<'_> {
+    fn list(&self, folder: &str) -> io::Result<BTreeMap<String, u64>> {
+        self.0.list(folder)
+    }
+
+    fn read(&self, key: &str, offset: u64, length: u64) -> io::Result<Vec<u8>> {
+        self.store_for(key)?.read(key, offset, length)
+    }
+
+    fn create(&self, key: &str) -> io::Result<Box<dyn Upload + '_>> {
+        self.0.create(key)
+    }
+
+    fn delete(&self, key: &str) -> io::Result<()> {
+        self.store_for(key)?.delete(key)
+    }
+}
+
+#[test]
+fn an_unreadable_or_locked_backup_affects_no_other() {
+    for kind in [ErrorKind::PermissionDenied, LOCKED] {
+        let fixture = Fixture::new();
+        for hour in 0..3 {
+            fixture.add(GRID, &format!("2024-01-01T0{hour}"), "a");
+        }
+        let store = Faulty(&fixture.store, kind);
+        let backups = catalogue::list(&store, None).unwrap();
+        assert!(backups[0].problem().unwrap().contains("cannot be read"));
+        assert_eq!(catalogue::select(&backups, LATEST).unwrap().problem(), None);
+        assert_eq!(
+            retention::prune(&store, &backups[..2]).is_ok(),
+            kind == LOCKED
+        );
+        let left: Vec<_> = fixture.list().iter().map(StoredBackup::problem).collect();
+        assert_eq!(left, [None, None]);
+    }
+}
+
+#[test]
+fn a_history_continues_once_its_earlier_backups_are_readable_again() {
+    let fixture = Fixture::new();
+    let first = fixture
+        .add(GRID, "2024-01-01T00", "a")
+        .with_file_name(catalogue::CONTENTS);
+    let contents = fs::read(&first).unwrap();
+    fs::write(&first, "").unwrap();
+    fixture.add(GRID, "2024-01-01T01", "a");
+    fs::write(&first, contents).unwrap();
+    let backups = catalogue::list(&Faulty(&fixture.store, ErrorKind::Other), None).unwrap();
+    assert!(catalogue::select(&backups, LATEST).is_err());
+    assert_eq!(fixture.read_latest(&fixture.key).unwrap(), STATE);
+    fixture.add(GRID, "2024-01-01T02", "a");
+    assert_eq!(fixture.prune(0, 0), ["01T01", "01T02"]);
 }
 
 #[test]
