@@ -139,7 +139,7 @@ fn expiring_certificate(node: u64, certificate: &CertificateExpiry) -> Finding {
             "the nodes' authority".to_owned(),
             "then the nodes reject each other",
             "create a new one with `grid certs create-ca --dir new-certs`, put both ca.crt into one file on every node, then \
-             reissue the nodes' certificates (docs/operating/security.md)"
+             reissue the nodes' certificates, and remove the old CA from the file (docs/operating/security.md)"
                 .to_owned(),
         ),
         Purpose::Node => (
@@ -158,9 +158,16 @@ fn expiring_certificate(node: u64, certificate: &CertificateExpiry) -> Finding {
         Purpose::Passes => (
             "passes for Apple Wallet".to_owned(),
             "then phones reject new passes",
-            "renew the pass type's certificate in the Apple developer account, and replace the file".to_owned(),
+            "get a new pass type or intermediate certificate in the Apple developer account, and replace the file".to_owned(),
         ),
     };
+    let mut evidence = vec![format!("{file}, until {}", certificate.not_after)];
+    if !certificate.subject.is_empty() {
+        evidence.push(format!(
+            "the file's first certificate to expire is {}",
+            certificate.subject
+        ));
+    }
     let cause = match certificate.days_left {
         days if days < 0 => format!("the certificate expired on {}", certificate.not_after),
         days => format!("the certificate expires in {days} days; {impact}"),
@@ -170,7 +177,7 @@ fn expiring_certificate(node: u64, certificate: &CertificateExpiry) -> Finding {
         severity: Severity::critical_if(certificate.days_left < DAYS_CRITICAL),
         subject,
         cause,
-        evidence: vec![format!("{file}, until {}", certificate.not_after)],
+        evidence,
         action,
     }
 }
@@ -194,6 +201,7 @@ mod tests {
                 .map(|(purpose, days_left)| CertificateExpiry {
                     purpose: *purpose,
                     file: "/etc/spacegrid/certs/a.crt".into(),
+                    subject: String::new(),
                     not_after: "2027-01-01T00:00:00Z".to_owned(),
                     days_left: *days_left,
                 })

@@ -23,7 +23,7 @@ use rcgen::{
 };
 use serde::Serialize;
 use x509_parser::extensions::GeneralName;
-use x509_parser::pem::parse_x509_pem;
+use x509_parser::pem::{Pem, parse_x509_pem};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The validity period of a CA that `grid up` creates.
@@ -50,6 +50,8 @@ pub(crate) struct Certificate {
     pub(crate) is_ca: bool,
     /// The expiry time, in RFC 3339.
     pub(crate) not_after: String,
+    #[serde(skip)]
+    pub(crate) not_after_s: i64,
     /// Negative if the certificate has expired.
     pub(crate) days_left: i64,
     pub(crate) serial: String,
@@ -241,6 +243,19 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Certificate> {
     let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let text = fs::read(path).map_err(|error| unusable(error.to_string()))?;
     let (_, pem) = parse_x509_pem(&text).map_err(|error| unusable(error.to_string()))?;
+    describe(path, &pem)
+}
+
+/// The certificate of a file that expires first, since a chain ends with any of its links. Keys and unreadable parts are skipped.
+pub(crate) fn first_to_expire(path: &Path) -> Option<Certificate> {
+    let text = fs::read(path).ok()?;
+    Pem::iter_from_buffer(&text)
+        .filter_map(|pem| describe(path, &pem.ok()?).ok())
+        .min_by_key(|certificate| certificate.not_after_s)
+}
+
+fn describe(path: &Path, pem: &Pem) -> anyhow::Result<Certificate> {
+    let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let found = pem
         .parse_x509()
         .map_err(|error| unusable(error.to_string()))?;
@@ -260,6 +275,7 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Certificate> {
         names,
         is_ca: found.is_ca(),
         not_after: not_after.to_string(),
+        not_after_s: end,
         days_left: left_s.div_euclid(24 * 60 * 60),
         serial: found.raw_serial_as_string(),
     })

@@ -43,6 +43,9 @@ pub(crate) struct SetupStatus {
 pub(crate) struct CertificateExpiry {
     pub(crate) purpose: Purpose,
     pub(crate) file: PathBuf,
+    /// Of the file's certificate that expires first; empty from a node of an older build.
+    #[serde(default)]
+    pub(crate) subject: String,
     /// The expiry time, in RFC 3339 format.
     pub(crate) not_after: String,
     /// Whole days from now; negative once the certificate has expired.
@@ -97,6 +100,10 @@ impl Setup {
                 Purpose::Passes,
                 apple.map(|apple| apple.certificate_file.clone()),
             ),
+            (
+                Purpose::Passes,
+                apple.map(|apple| apple.intermediate_file.clone()),
+            ),
         ];
         let files = files.into_iter();
         Self {
@@ -131,10 +138,11 @@ impl Setup {
         }
         let found = self.files.iter().filter_map(|(purpose, file)| {
             // The code that uses a certificate reports it if it is unreadable.
-            let certificate = certs::read(file).ok()?;
+            let certificate = certs::first_to_expire(file)?;
             Some(CertificateExpiry {
                 purpose: *purpose,
                 file: file.clone(),
+                subject: certificate.subject,
                 not_after: certificate.not_after,
                 days_left: certificate.days_left,
             })
@@ -223,5 +231,12 @@ mod tests {
         assert!((4..=5).contains(&known[1].1), "{known:?}");
         certificates.create_node(1, &[], 50).expect("made");
         assert_eq!(ends(), known, "they are not read each time");
+
+        certificates.create_node(1, &[], 500).expect("made");
+        let (leaf, key) = certificates.node(1);
+        let chain = [&key, &leaf, &certificates.ca()].map(|file| fs::read(file).expect("read"));
+        fs::write(&leaf, chain.concat()).expect("written");
+        let first = certs::first_to_expire(&leaf).expect("a certificate");
+        assert!(first.is_ca, "a chain ends with its issuer: {first:?}");
     }
 }

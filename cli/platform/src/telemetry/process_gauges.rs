@@ -8,7 +8,8 @@ use cli_shared::streams::STDERR;
 use grid_config::Settings;
 use metrics::{counter, gauge};
 use nix::sys::resource::{Resource, getrlimit};
-use x509_parser::pem::Pem;
+
+use crate::security::certs;
 
 #[derive(Debug)]
 pub(crate) struct ProcessGauges {
@@ -43,9 +44,9 @@ impl ProcessGauges {
         let now_s = jiff::Timestamp::now().as_second();
         for (label, file) in &self.certificates {
             // The code that uses a certificate reports it if it is unreadable.
-            if let Some(expiry_s) = expiry_s(file) {
+            if let Some(certificate) = certs::first_to_expire(file) {
                 gauge!("grid_certificate_seconds", "certificate" => *label)
-                    .set((expiry_s - now_s) as f64);
+                    .set((certificate.not_after_s - now_s) as f64);
             }
         }
         if self.has_apps {
@@ -64,17 +65,6 @@ impl ProcessGauges {
             gauge!("process_resident_memory_bytes").set(kib as f64 * 1_024.0);
         }
     }
-}
-
-/// The earliest expiry of the certificates in a file, in seconds since the Unix epoch.
-fn expiry_s(file: &Path) -> Option<i64> {
-    let text = fs::read(file).ok()?;
-    let ends = Pem::iter_from_buffer(&text).filter_map(|pem| {
-        let pem = pem.ok()?;
-        let certificate = pem.parse_x509().ok()?;
-        Some(certificate.validity().not_after.timestamp())
-    });
-    ends.min()
 }
 
 /// The number of files in a folder, and their total size in bytes.
