@@ -7,6 +7,7 @@
 mod migration_lock;
 mod migrations;
 pub(crate) mod months;
+pub(crate) mod sizes;
 #[cfg(test)]
 mod tests;
 

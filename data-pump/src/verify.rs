@@ -11,9 +11,11 @@ use uuid::Uuid;
 
 use crate::columns::partition_number;
 use crate::database::{Address, has_table};
+use crate::schema::sizes;
 
 pub use crate::projections::records::UNIT_RECORD_KINDS;
 pub use crate::projections::values::{stored_json, stored_text};
+pub use crate::schema::sizes::DatabaseSize;
 
 /// The error of a failed query, for callers that do not depend on sqlx.
 pub type DatabaseError = sqlx::Error;
@@ -234,6 +236,12 @@ impl Verifier {
     #[async_recursion]
     pub async fn has_schema(&mut self) -> Result<bool, sqlx::Error> {
         has_table(self.connection().await?, "dead_letter").await
+    }
+
+    /// `None` until a pump has recorded the size.
+    #[async_recursion]
+    pub async fn size(&mut self) -> Result<Option<DatabaseSize>, sqlx::Error> {
+        sizes::read(self.connection().await?).await
     }
 
     /// The most recently dead-lettered changes, at most `limit`.

@@ -1,5 +1,5 @@
 //! The periodic task that maintains the [monthly tables](crate::schema::months) of `changes`, and deletes expired rows from
-//! `served_requests` and the application's tables.
+//! `served_requests` and the application's tables. It also records the database's size.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +12,7 @@ use super::shared::PumpContext;
 use crate::audit::cut::AuditCutError;
 use crate::database::within;
 use crate::schema::months::maintain_months;
+use crate::schema::sizes;
 
 /// The interval between maintenance runs.
 const RUN_INTERVAL: Duration = Duration::from_secs(3_600);
@@ -84,7 +85,9 @@ async fn run_once(shared: &PumpContext) -> Result<bool, AuditCutError> {
         if let Some((statement, days)) = shared.application.retention(settings) {
             delete_old(&mut lease, statement, days).await?;
         }
-        maintain_months(&mut lease, days, shared.audit_key.as_ref()).await
+        let months = maintain_months(&mut lease, days, shared.audit_key.as_ref()).await?;
+        sizes::record(&mut lease).await?;
+        Ok::<_, AuditCutError>(months)
     };
     let maintained = within(RUN_TIMEOUT, maintenance).await;
     for name in &lease.finish(maintained).await?.dropped {

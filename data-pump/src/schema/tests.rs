@@ -5,7 +5,7 @@ use sqlx::migrate::Migrate;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use crate::pump::tests::fixtures::{TestDatabase, number};
-use crate::schema::{SchemaError, migrate};
+use crate::schema::{SchemaError, migrate, sizes};
 
 /// Number of concurrent first starts.
 const STARTS: usize = 4;
@@ -69,6 +69,26 @@ async fn concurrent_first_starts_migrate_exactly_once() {
         let mut connection = PgConnection::connect(&url).await.expect("answers");
         assert_eq!(applied(&mut connection).await, known);
     }
+}
+
+#[tokio::test]
+async fn growth_is_measured_over_the_last_week() {
+    let Some(database) = TestDatabase::start_empty().await else {
+        return;
+    };
+    let mut connection = database.connect().await;
+    assert_eq!(sizes::read(&mut connection).await.unwrap(), None);
+    sizes::record(&mut connection).await.unwrap();
+    let earlier = "UPDATE database_capacity SET gib = 3;
+        INSERT INTO database_sizes SELECT current_date - n, now() - n * interval '25 hours', 0 FROM unnest(ARRAY[4, 20]) AS n";
+    sqlx::raw_sql(earlier)
+        .execute(&mut connection)
+        .await
+        .unwrap();
+    sizes::record(&mut connection).await.unwrap();
+    let size = sizes::read(&mut connection).await.unwrap().unwrap();
+    assert_eq!(size.bytes / size.daily_bytes, 4);
+    assert_eq!(size.capacity_bytes, Some(3 << 30));
 }
 
 #[tokio::test]

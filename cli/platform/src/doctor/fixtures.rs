@@ -141,6 +141,7 @@ pub(crate) fn healthy() -> Observations {
         database: DatabaseObservation::Running {
             dead_lettered: 0,
             examples: Vec::new(),
+            size: None,
         },
         unread: Vec::new(),
         app_findings: Vec::new(),

@@ -335,11 +335,17 @@ pub(super) async fn probe_database(url: Option<String>) -> DatabaseObservation {
             true => verifier.dead_letters(DEAD_LETTERS_MAX).await?,
             false => Vec::new(),
         };
+        // A role that may not read the size has still reached the database.
+        let size = verifier.size().await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "the database's growth is not checked");
+            None
+        });
         verifier.pause().await;
-        Ok::<_, DatabaseError>(dead_letters)
+        Ok::<_, DatabaseError>((dead_letters, size))
     };
     match tokio::time::timeout(DATABASE_WAIT, query).await {
-        Ok(Ok(dead_letters)) => DatabaseObservation::Running {
+        Ok(Ok((dead_letters, size))) => DatabaseObservation::Running {
+            size,
             dead_lettered: dead_letters.len(),
             examples: dead_letters
                 .iter()

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_pump::database::AccessError;
+use data_pump::verify::DatabaseSize;
 use grid::NodeStatus;
 use grid::health::GridHealth;
 use grid::jobs::JobStatus;
@@ -66,6 +67,7 @@ pub(crate) enum DatabaseObservation {
         dead_lettered: usize,
         /// Descriptions of the last few.
         examples: Vec<String>,
+        size: Option<DatabaseSize>,
     },
     Unreachable(String),
     /// It answers, but rejects connections from this machine.

@@ -195,6 +195,7 @@ fn dead_lettered(observed: &Observations, active: &[ActiveWriter]) -> Option<Fin
         DatabaseObservation::Running {
             dead_lettered,
             examples,
+            ..
         } => (*dead_lettered as u64, examples.clone()),
         DatabaseObservation::Unknown
         | DatabaseObservation::Unreachable(_)
@@ -299,6 +300,7 @@ pub(super) mod tests {
         observed.database = DatabaseObservation::Running {
             dead_lettered: 2,
             examples: vec!["seats_sold of …".to_owned()],
+            size: None,
         };
         assert_eq!(
             by_code(&observed, "parked_changes").evidence,
