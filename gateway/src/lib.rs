@@ -24,6 +24,7 @@
 
 #![allow(missing_docs, reason = "only this workspace uses the crate")]
 
+mod acts;
 pub mod admin;
 pub mod application;
 pub mod auth;

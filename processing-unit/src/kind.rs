@@ -93,7 +93,7 @@ impl AnyChange for Change {
         let Self::Domain(Named(change)) = self;
         match &**change {
             DomainChange::Units(change) => Some(change),
-            DomainChange::Suspension(_) => None,
+            DomainChange::Suspension(_) | DomainChange::Acts(_) => None,
         }
     }
 }

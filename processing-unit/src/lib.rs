@@ -7,6 +7,7 @@
 
 #![allow(missing_docs, reason = "only this workspace uses the crate")]
 
+pub mod acts;
 pub mod budget;
 pub mod common;
 pub mod domain;

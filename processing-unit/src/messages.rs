@@ -1,4 +1,4 @@
-//! The messages of the platform's own domains: deployed units and suspended work.
+//! The messages of the platform's own domains: deployed units, suspended work and destructive acts.
 //!
 //! Variants are stored by name. An application's enums have the same variants beside their own, and so read these bytes too.
 
@@ -11,10 +11,10 @@ pub use crate::domain::unread_messages::UnreadMessages;
 use crate::ids::Actor;
 pub use crate::jobs::encode_result;
 use crate::units::messages as units;
-use crate::{budget, domain_enums, suspension};
+use crate::{acts, budget, domain_enums, suspension};
 
 domain_enums! {
-    Command: message::Command { Suspension(suspension::Command), Units(units::Command), }
+    Command: message::Command { Suspension(suspension::Command), Units(units::Command), Acts(acts::ActRecord), }
 
     #[derive(thiserror::Error)]
     Rejection: message::Rejection {
@@ -22,7 +22,7 @@ domain_enums! {
         #[error(transparent)] Suspension(suspension::Rejection),
     }
 
-    DomainChange: message::ChangeEvent { Suspension(suspension::Change), Units(units::Change), }
+    DomainChange: message::ChangeEvent { Suspension(suspension::Change), Units(units::Change), Acts(acts::ActRecord), }
 
     /// The body of a cross-partition message.
     Notice: message::Notice { Units(units::Notice), }
@@ -46,6 +46,7 @@ pub struct Issued<C = Command> {
 pub enum Done {
     Suspension(suspension::Done),
     Units(units::Reply),
+    Acts(acts::Recorded),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

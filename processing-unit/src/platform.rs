@@ -9,6 +9,7 @@ use grid_core::{
 };
 use uuid::Uuid;
 
+use crate::acts::ActSpace;
 use crate::budget;
 use crate::common::named::{Named, to_bytes, variant_path};
 use crate::domain::Domain;
@@ -43,6 +44,10 @@ impl Platform {
                 let done = self.suspensions.apply(context, issued.by, command)?;
                 self.refresh_suspension(done.entity);
                 Ok(Done::Suspension(done))
+            }
+            messages::Command::Acts(record) => {
+                let Ok(done) = ActSpace.apply(context, issued.by, record);
+                Ok(Done::Acts(done))
             }
             messages::Command::Units(command) => {
                 Ok(Done::Units(self.units.apply(context, issued.by, command)?))

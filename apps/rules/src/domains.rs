@@ -8,6 +8,7 @@ mod suspended_payments;
 
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{PartitionMessage, Slot, Timestamp};
+use processing_unit::acts::ActSpace;
 use processing_unit::jobs::decode_result;
 use serde_bytes::ByteBuf;
 

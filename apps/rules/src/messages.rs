@@ -7,7 +7,7 @@
 use grid_core::{ApplyContext, PartitionMessage};
 use processing_unit::budget::messages as budget;
 pub(crate) use processing_unit::jobs::{JobClass, encode_body};
-use processing_unit::webhook;
+use processing_unit::{acts, webhook};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use uuid::Uuid;
@@ -209,6 +209,12 @@ macro_rules! messages {
 }
 
 domains!(messages);
+
+impl From<std::convert::Infallible> for Rejection {
+    fn from(never: std::convert::Infallible) -> Self {
+        match never {}
+    }
+}
 
 /// Concatenates lists at compile time.
 const fn together<const LENGTH: usize>(lists: &[&[&'static str]]) -> [&'static str; LENGTH] {

@@ -137,6 +137,10 @@ macro_rules! domains {
                 query suspension::Query => query() -> suspension::Listing,
                 change suspension::Change,
             }
+            acts: ActSpace = Acts {
+                command acts::ActRecord => apply() -> acts::Recorded,
+                change acts::ActRecord,
+            }
             units: UnitsSpace = Units {
                 command units::Command => apply() -> units::Reply,
                 query units::Query => query() -> units::Answer,

@@ -10,6 +10,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::guard;
+use crate::acts::Author;
 use crate::connection::http::{self, AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::SharedState;
@@ -142,6 +143,7 @@ pub(super) async fn release(
 /// Retries or skips the entry that halted a partition. All arguments are in the path, so that the audit log records them.
 pub(super) async fn resolve_halt(
     shared: SharedState,
+    author: Author,
     Path((partition, index, action)): Path<(String, String, String)>,
 ) -> HttpResult {
     let partition = http::partition(&partition)?;
@@ -165,5 +167,9 @@ pub(super) async fn resolve_halt(
     };
     let node = shared.node()?;
     let resolving = node.resolve_halt(partition, index, remedy, shared.grid.deadline());
-    ok(&or_failure(resolving.await)?)
+    let resolving = Box::pin(async move { or_failure(resolving.await) });
+    let act = (remedy != Remedy::Retry).then_some("skip_log_entry");
+    let target = format!("{}:{index}", partition.0);
+    let recorded = author.record_afterwards(&shared.grid, act, (partition, &target), resolving);
+    ok(&recorded.await?)
 }

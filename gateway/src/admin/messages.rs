@@ -9,7 +9,9 @@ use grid_core::PartitionId;
 use processing_unit::messages::{Answer, DomainQuery, UnreadMessages};
 use serde::Serialize;
 
+use crate::acts::Author;
 use crate::connection::http::{self, HttpResult, ok};
+use crate::failure::Failure;
 use crate::shared::SharedState;
 
 #[derive(Serialize)]
@@ -37,12 +39,21 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
 /// Resumes delivery from `partition` to `with`, a pair that [`list`] reports.
 pub(super) async fn resume_delivery(
     shared: SharedState,
+    author: Author,
     Path((partition, with)): Path<(String, String)>,
 ) -> HttpResult {
     let node = shared.node()?;
     let (partition, with) = (http::partition(&partition)?, http::partition(&with)?);
-    let settled = node.settle_messages(partition, with, shared.grid.deadline());
-    settled.await?;
+    let grid = &shared.grid;
+    let settling = Box::pin(async move {
+        let settled = node.settle_messages(partition, with, grid.deadline());
+        settled.await.map_err(Failure::from)
+    });
+    let (act, target) = (
+        Some("settle_messages"),
+        format!("{}/{}", partition.0, with.0),
+    );
+    author.record(grid, act, &target, settling).await?;
     ok(&serde_json::json!({}))
 }
 

@@ -28,4 +28,4 @@ pub(crate) mod table;
 pub(crate) mod token;
 pub mod units;
 
-pub(crate) use access::AdminAccess;
+pub(crate) use access::{AdminAccess, Operator};

@@ -20,6 +20,7 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::job_progress::JobProgress;
+use crate::acts::Author;
 use crate::connection::http::{self, HttpResult, ok};
 use crate::convert;
 use crate::failure::Failure;
@@ -180,6 +181,7 @@ fn jobs_where(
 /// Retries, suspends or drops one job, or releases all jobs that a copied grid holds in the partition.
 pub(super) async fn act_on_job(
     shared: SharedState,
+    author: Author,
     Path((partition, number, step)): Path<(String, u64, String)>,
 ) -> HttpResult {
     let node = shared.node()?;
@@ -203,8 +205,14 @@ pub(super) async fn act_on_job(
         }
     };
     let command = LeaderCommand::UpdateJob(update);
-    let updating = node.order_leader(partition, command, shared.grid.deadline());
-    updating.await?;
+    let grid = &shared.grid;
+    let updating = Box::pin(async move {
+        let updated = node.order_leader(partition, command, grid.deadline());
+        updated.await.map_err(Failure::from)
+    });
+    let act = (step == "drop").then_some("drop_outbox_job");
+    let target = format!("{}:{number}", partition.0);
+    author.record(grid, act, &target, updating).await?;
     ok(&serde_json::json!({}))
 }
 

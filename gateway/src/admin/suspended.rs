@@ -8,10 +8,11 @@ use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::LEVEL_FAULT_ISOLATION;
-use processing_unit::messages::{Answer, DomainQuery};
+use processing_unit::messages::{Answer, DomainQuery, Done};
 use processing_unit::suspension::{self, Command, Listing};
 use serde::Serialize;
 
+use crate::acts::Author;
 use crate::calls::{Operation, Untagged};
 use crate::connection::http::{self, AuthenticatedCaller, HttpResult, ok};
 use crate::failure::Failure;
@@ -68,22 +69,33 @@ pub(super) async fn resume(
     operator: AuthenticatedCaller,
 ) -> HttpResult {
     let entity = http::id(&entity)?;
-    execute(&shared, &operator, Command::Resume { entity }).await
+    let done = execute(&shared, &operator, Command::Resume { entity }).await?;
+    ok(&Untagged(done))
 }
 
 pub(super) async fn discard(
     shared: SharedState,
+    author: Author,
     Path((entity, id)): Path<(String, String)>,
     operator: AuthenticatedCaller,
 ) -> HttpResult {
     let (entity, id) = (http::id(&entity)?, http::id(&id)?);
-    execute(&shared, &operator, Command::Discard { entity, id }).await
+    let work = Box::pin(execute(&shared, &operator, Command::Discard { entity, id }));
+    let (act, target) = (Some("discard_suspended_work"), format!("{entity}/{id}"));
+    let done = author.record(&shared.grid, act, &target, work).await?;
+    ok(&Untagged(done))
 }
 
-async fn execute(shared: &Shared, operator: &AuthenticatedCaller, command: Command) -> HttpResult {
+async fn execute(
+    shared: &Shared,
+    operator: &AuthenticatedCaller,
+    command: Command,
+) -> Result<Done, Failure> {
     let grid = &shared.grid;
     if grid.client.feature_level() < LEVEL_FAULT_ISOLATION {
-        return Err(Failure::needs_upgrade("resuming or discarding suspended work").into());
+        return Err(Failure::needs_upgrade(
+            "resuming or discarding suspended work",
+        ));
     }
     let key = operator.requester().key(grid)?;
     // The name is part of the request's fingerprint.
@@ -93,6 +105,5 @@ async fn execute(shared: &Shared, operator: &AuthenticatedCaller, command: Comma
     };
     let operation = Operation::create(grid, key, &name, entity, "");
     let by = operator.caller.actor();
-    let done = operation.execute(grid, by, command.into()).await?;
-    ok(&Untagged(done))
+    operation.execute(grid, by, command.into()).await
 }

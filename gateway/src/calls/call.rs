@@ -16,7 +16,8 @@ use uuid::Uuid;
 use super::context::{CallContext, CallResponse, Work};
 use super::operation::Requester;
 use super::raw_request::{PathValues, RawRequest, path_param_names};
-use super::{cached, partial};
+use super::{cached, guard, partial};
+use crate::acts::Author;
 use crate::auth::authorisation::{Action, Permission};
 use crate::auth::second_factor;
 use crate::connection::inbox::Inbox;
@@ -149,6 +150,8 @@ pub struct Call {
     pub takes_partial: bool,
     /// Whether the gateway's cache serves it with `read=stale`.
     pub(crate) is_cached: bool,
+    /// For a destructive call, whose author is recorded: the UUID fields that name its target.
+    pub destroys: Option<&'static [&'static str]>,
     pub strictness: Strictness,
     summary: Option<&'static str>,
     pub request: Option<SchemaFn>,
@@ -211,6 +214,7 @@ impl Call {
             is_positioned: signature.is_positioned,
             takes_partial: signature.takes_partial,
             is_cached: false,
+            destroys: None,
             strictness: Strictness::Typos,
             summary: None,
             request: signature.request,
@@ -516,6 +520,15 @@ impl Call {
             coverage,
         };
         let mut work = (self.begin)(self, context, path_values, sent)?;
+        if let Some(fields) = self.destroys {
+            let target = target_of(by, path_values, fields, json);
+            let author = Author {
+                operator: None,
+                user: by.viewer(),
+            };
+            let name = Some(self.standard_name());
+            work = async move { author.record(&shared.grid, name, &target, work).await }.boxed();
+        }
         if second_factor::is_restricted(&by.caller) {
             work = work
                 .map(|done| done.map_err(second_factor::explain))
@@ -533,5 +546,30 @@ impl Call {
             (quota, original),
             work,
         ))
+    }
+}
+
+/// The IDs in a request's path and `fields`, joined by slashes. A request without any is about its caller.
+fn target_of(
+    by: Requester<'_>,
+    path_values: &PathValues<'_>,
+    fields: &[&'static str],
+    json: &str,
+) -> String {
+    let in_path = path_values
+        .iter()
+        .flatten()
+        .map(|value| Uuid::try_parse(value.as_str()).ok());
+    let in_body = fields
+        .iter()
+        .map(|field| guard::entity_in(field, json.as_bytes()));
+    let ids: Vec<_> = in_path
+        .chain(in_body)
+        .flatten()
+        .map(|id| id.to_string())
+        .collect();
+    match ids.is_empty() {
+        true => by.user().to_string(),
+        false => ids.join("/"),
     }
 }

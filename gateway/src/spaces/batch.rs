@@ -18,7 +18,6 @@ use super::calls::{
 use super::errors::with_batch_position;
 use super::views::SpaceResult;
 use crate::calls::{Call, CallContext};
-use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::grid::check_key;
 use crate::protocol::code::ErrorCode;
@@ -205,13 +204,18 @@ enum BulkResult {
 }
 
 impl Bulk {
+    pub(crate) fn has_deletes(&self) -> bool {
+        let mut operations = self.operations.iter();
+        operations.any(|one| matches!(one.op, SpaceOperationKind::Delete))
+    }
+
     /// Runs the operations of different entries concurrently. `key` is the request's idempotency key.
     pub(crate) async fn run(
         self,
         shared: &Shared,
         access: &Access,
         key: Option<&str>,
-    ) -> HttpResult {
+    ) -> Result<Box<RawValue>, Failure> {
         check_count(&self.operations, BULK_OPERATIONS_MAX)?;
         key.map_or(Ok(()), check_key)?;
         let key = key.map(|key| xxh3_128(key.as_bytes()));
@@ -226,10 +230,9 @@ impl Bulk {
             .into_values()
             .map(|chain| run_in_order(shared, access, key, chain));
         let results: BTreeMap<_, _> = join_all(chains).await.into_iter().flatten().collect();
-        ok(&BTreeMap::from([(
-            "results",
-            Vec::from_iter(results.into_values()),
-        )]))
+        let response = BTreeMap::from([("results", Vec::from_iter(results.into_values()))]);
+        serde_json::value::to_raw_value(&response)
+            .map_err(|_| Failure::new(ErrorCode::Internal, "the response could not be serialised"))
     }
 }
 

@@ -21,6 +21,17 @@ use crate::payments::wallets;
 use crate::ticketing::{orders, plans, shows};
 use crate::{archive, desk, management};
 
+/// The calls whose author is recorded, by standard name, with the fields that name their target.
+const DESTRUCTIVE: [(&str, &[&str]); 7] = [
+    ("cancel_event", &["event_id"]),
+    ("cancel_auction", &[]),
+    ("cancel_sale", &["sale_id"]),
+    ("forget_person", &["user"]),
+    ("return_tickets", &["event_id", "order_id"]),
+    ("refund_order", &["event_id", "order_id"]),
+    ("refund_request", &["event_id", "request_id"]),
+];
+
 /// All calls. The generated API documents and the metrics depend on their order.
 pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
     let tables = [
@@ -52,7 +63,12 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
         spaces::calls(),
     ];
     let topics = TOPIC_KINDS.iter().map(|topic| topic.kind).collect();
-    CallTable::new(tables.into_iter().flatten().collect(), topics)
+    let calls = tables.into_iter().flatten().map(|mut call| {
+        let row = DESTRUCTIVE.iter().find(|row| row.0 == call.standard_name());
+        call.destroys = row.map(|row| row.1);
+        call
+    });
+    CallTable::new(calls.collect(), topics)
 });
 
 /// The codes that are not an [`gateway::ErrorCode`].

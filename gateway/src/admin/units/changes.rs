@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{description, has_large_units, reject_if_space, require_deployed, statuses};
+use crate::acts::Author;
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -250,6 +251,7 @@ fn assign_urls(
 /// Repeating a deployment is harmless: the same module is recognised while it is pending, and once it is active.
 pub(crate) async fn deploy(
     shared: SharedState,
+    author: Author,
     operator: AuthenticatedCaller,
     uri: Uri,
     body: Body,
@@ -322,13 +324,16 @@ pub(crate) async fn deploy(
             check_module_limit(&shared, &started.unit).await?;
         }
     }
-    started.epoch = start(
+    let act = (!started.forced.is_empty()).then_some("force_unit_change");
+    let work = Box::pin(start(
         &shared,
         &operator,
         (&started.unit, epoch),
         Action::Deploy(Arc::new(release)),
-    )
-    .await?;
+    ));
+    started.epoch = author
+        .record(&shared.grid, act, &started.unit, work)
+        .await?;
     ok(&started)
 }
 
@@ -358,6 +363,7 @@ pub struct Options {
 
 pub(crate) async fn change(
     shared: SharedState,
+    author: Author,
     Path((unit, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,
     body: Body,
@@ -376,7 +382,10 @@ pub(crate) async fn change(
         "rollback" => Action::Rollback,
         "remove" => Action::Remove,
         "retry" | "discard" => {
-            return resolve_failed(&shared, &operator, &unit, action == "discard").await;
+            let act = (action == "discard").then_some("discard_failed_tasks");
+            let work = Box::pin(resolve_failed(&shared, &operator, &unit, act.is_some()));
+            let found = author.record(&shared.grid, act, &unit, work).await?;
+            return ok(&json!({"unit": unit, "found": found}));
         }
         _ => {
             return Err(
@@ -405,7 +414,12 @@ pub(crate) async fn change(
             &allow,
         )?;
     }
-    let epoch = start(&shared, &operator, (&unit, expected), action).await?;
+    let act = match action {
+        Action::Remove => Some("remove_unit"),
+        _ => (!forced.is_empty()).then_some("force_unit_change"),
+    };
+    let work = Box::pin(start(&shared, &operator, (&unit, expected), action));
+    let epoch = author.record(&shared.grid, act, &unit, work).await?;
     ok(&ChangeResponse {
         unit,
         epoch,
@@ -420,7 +434,7 @@ async fn resolve_failed(
     operator: &AuthenticatedCaller,
     unit: &str,
     discard: bool,
-) -> HttpResult {
+) -> Result<u64, Failure> {
     require_deployed(shared, unit).await?;
     let fingerprint = format!("{unit} {discard}");
     let commands = shared.units.home_keys.iter().map(|home| {
@@ -437,8 +451,5 @@ async fn resolve_failed(
     };
     // Every command runs to its end, so that an error accounts for the effects of the others.
     let replies = join_all(commands).await.into_iter();
-    let found = replies
-        .map(|reply| reply.map(count))
-        .sum::<Result<u64, _>>()?;
-    ok(&json!({"unit": unit, "found": found}))
+    replies.map(|reply| reply.map(count)).sum()
 }

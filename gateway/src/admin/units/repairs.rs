@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 use super::changes::{check_operator, execute, refused};
 use super::inspection::{check_feature_level, read_entity, resolve_address};
 use super::{description_at, not_deployed};
+use crate::acts::Author;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
@@ -126,6 +127,7 @@ async fn run(
 
 pub(super) async fn edit(
     shared: SharedState,
+    author: Author,
     Path((unit, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,
     body: Body,
@@ -180,7 +182,16 @@ pub(super) async fn edit(
         }
     };
     let by = operator.caller.user.0;
-    run(&shared, &operator, Command::Edit { to, edit, by }).await?;
+    let (act, target) = match &edit {
+        Edit::Write { key, .. } if !key.is_empty() => {
+            (format!("{action}_row"), format!("{unit}/{entity}/{key}"))
+        }
+        _ => (format!("{action}_entity"), format!("{unit}/{entity}")),
+    };
+    let work = Box::pin(run(&shared, &operator, Command::Edit { to, edit, by }));
+    author
+        .record(&shared.grid, Some(&act), &target, work)
+        .await?;
     ok(&json!({"unit": unit, "entity": entity}))
 }
 
@@ -240,6 +251,7 @@ async fn checked_input(
 
 pub(super) async fn resolve(
     shared: SharedState,
+    author: Author,
     Path((unit, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,
     body: Body,
@@ -293,7 +305,9 @@ pub(super) async fn resolve(
         )
     });
     // Every command runs to its end, so that an error accounts for the effects of the others.
-    let counts = join_all(commands).await.into_iter();
-    let found = counts.sum::<Result<u64, _>>()?;
+    let counts = join_all(commands);
+    let work = Box::pin(async move { counts.await.into_iter().sum::<Result<u64, Failure>>() });
+    let act = (action == "discard").then_some("discard_failed_tasks");
+    let found = author.record(&shared.grid, act, &unit, work).await?;
     ok(&json!({"unit": unit, "found": found}))
 }

@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 
 use super::changes::{check_breaks, find_breaks, parse_break_class, refused, run_blocking, start};
 use super::{UnitSummary, description, statuses};
+use crate::acts::Author;
 use crate::calls::RawRequest;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -112,6 +113,7 @@ enum Step {
 
 pub(super) async fn change(
     shared: SharedState,
+    author: Author,
     Path((name, action)): Path<(String, String)>,
     operator: AuthenticatedCaller,
     body: Body,
@@ -155,11 +157,15 @@ pub(super) async fn change(
     let (epoch, changed, forced) = match step {
         Step::Nothing => (epoch, false, Vec::new()),
         Step::Await(epoch) => (epoch, true, Vec::new()),
-        Step::Start(action, forced) => (
-            start(&shared, &operator, (&name, expected), action).await?,
-            true,
-            forced,
-        ),
+        Step::Start(action, forced) => {
+            let act = match action {
+                Action::Remove => Some("drop_space"),
+                _ => (!forced.is_empty()).then_some("force_space_change"),
+            };
+            let work = Box::pin(start(&shared, &operator, (&name, expected), action));
+            let epoch = author.record(&shared.grid, act, &name, work).await?;
+            (epoch, true, forced)
+        }
     };
     // A slow change goes on by itself, and shows as `pending`.
     let _ = tokio::time::timeout(COMPLETION_TIMEOUT, await_completion(&shared, &name, epoch)).await;
@@ -253,6 +259,7 @@ pub(super) async fn entry(
 
 pub(super) async fn bulk(
     shared: SharedState,
+    author: Author,
     Path(name): Path<String>,
     operator: AuthenticatedCaller,
     body: Body,
@@ -260,7 +267,7 @@ pub(super) async fn bulk(
     operator.require_manager(MANAGERS_ONLY)?;
     let request: Bulk = body.json_with_values().await?;
     let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
-    request
-        .run(&shared, &access, operator.requester().key)
-        .await
+    let act = request.has_deletes().then_some("delete_entries");
+    let work = Box::pin(request.run(&shared, &access, operator.requester().key));
+    ok(&author.record(&shared.grid, act, &name, work).await?)
 }

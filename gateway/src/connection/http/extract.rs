@@ -17,6 +17,8 @@ use uuid::Uuid;
 use super::ignored_fields::IgnoredFields;
 use super::problem::Problem;
 use super::reader::BodyReader;
+use crate::acts::Author;
+use crate::admin::Operator;
 use crate::auth::{Caller, Identified, PeerAddress};
 use crate::body_budget::{Reservation, SMALL_BYTES_MAX, Tier, parsing_bytes};
 use crate::calls::{RawRequest, Requester};
@@ -63,6 +65,18 @@ impl<S: Sync> FromRequestParts<S> for AuthenticatedCaller {
         Ok(Self {
             caller,
             key: idempotency_key(&parts.headers)?,
+        })
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Author {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let operator = parts.extensions.get::<Operator>();
+        Ok(Self {
+            operator: Some(operator.ok_or_else(Failure::unauthenticated)?.name.clone()),
+            user: identified(parts).map(|caller| caller.user),
         })
     }
 }
