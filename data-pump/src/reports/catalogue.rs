@@ -90,6 +90,11 @@ pub(crate) const PLATFORM_REPORTS: &[Report] = &[
         ..report!("slo_by_day")
     },
     Report {
+        description: "who cancelled, dropped, erased or refunded what; latest first",
+        time_column: Some("requested_at"),
+        ..report!("destructive_acts")
+    },
+    Report {
         description: "how far the database is written, by partition",
         ..report!("pump_lag")
     },

@@ -23,6 +23,7 @@ const PLATFORM: &[SqlFile] = sql_files!["migrations":
     "0022_domains", // Adds the table `records`, with the current state of entities.
     "0027_audit_seams", // Lets a restored grid continue the audit trail of the original.
     "0035_units",
+    "0039_destructive_acts",
 ];
 
 pub fn migrator(application: &dyn SqlApplication) -> Migrator {

@@ -138,6 +138,8 @@ pub(crate) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
         "ticket_tax",
         vec!["2025-10-01|Autumn concert|#1|0|1|45.00|0.00|45.00|0.00|EUR|#5"],
     );
+    // Gateways record these: see the system tests.
+    rows.insert("destructive_acts", Vec::new());
     rows.insert("slo_by_day", expected_service());
     rows
 }

@@ -27,9 +27,10 @@ use driver::Driver;
 use expected::Expected;
 
 /// The reports that are not about money, sales or conversion. Every other report is compared.
-const OTHER_KINDS: [&str; 7] = [
+const OTHER_KINDS: [&str; 8] = [
     "desk_by_day",
     "desk_by_person",
+    "destructive_acts",
     "pump_lag",
     "purchase_attempts",
     "shills_and_rings",
