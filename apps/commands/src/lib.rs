@@ -13,6 +13,7 @@ mod demo;
 mod doctor;
 mod import;
 mod parsers;
+mod previews;
 mod proof;
 mod replay;
 mod sample;
@@ -49,6 +50,10 @@ impl CliApplication for Apps {
 
     fn calls(&self) -> &'static CallTable {
         &app_api::CALLS
+    }
+
+    fn preview<'a>(&self, api: &'a Api, call: &'a str, request: &'a Value) -> Task<'a, String> {
+        previews::preview(api, call, request)
     }
 
     fn load_settings(&self, file: Option<&Path>) -> Result<(Settings, Value), ConfigError> {

@@ -99,6 +99,11 @@ pub trait CliApplication: Debug + Send + Sync {
         &gateway::PLATFORM_CALLS
     }
 
+    /// The effect of a destructive call, as the end of the sentence "This …".
+    fn preview<'a>(&self, _api: &'a Api, _call: &'a str, _request: &'a Value) -> Task<'a, String> {
+        Box::pin(ok("cannot be undone".to_owned()))
+    }
+
     /// The checked configuration. The JSON has the applications' own keys that are set: see [`Settings::load_with`].
     fn load_settings(&self, file: Option<&Path>) -> Result<(Settings, Value), ConfigError> {
         Ok((grid_config::load(file)?, Value::Null))

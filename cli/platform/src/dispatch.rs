@@ -76,7 +76,7 @@ async fn dispatch(
         Command::Token(command) => security::token::run(&context, command),
         Command::Space(command) => Box::pin(spaces::run(&context, command)).await,
         Command::Unit(command) => units::run(&context, command).await,
-        Command::Call(args) => tools::call::run(build.apps.calls(), &context, args).await,
+        Command::Call(args) => tools::call::run(build.apps, &context, args).await,
         Command::Outbox(command) | Command::Errands(command) => {
             operations::outbox::run(&context, command).await
         }

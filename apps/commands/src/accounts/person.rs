@@ -7,12 +7,14 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Subcommand;
+use cli_platform::common::confirm::confirm_on_terminal;
 use cli_shared::context::Context;
 use serde_json::json;
 use uuid::Uuid;
 
 use super::personal_data::export;
 use crate::client::submit;
+use crate::previews::preview;
 
 /// `grid person …`
 #[derive(Debug, Subcommand)]
@@ -35,6 +37,9 @@ pub(crate) enum PersonCommand {
         /// User ID
         #[arg(value_name = "USER")]
         person: Uuid,
+        /// Do not ask for confirmation on a terminal
+        #[arg(long)]
+        yes: bool,
     },
 }
 
@@ -64,9 +69,12 @@ pub(crate) async fn run(context: &Context, command: PersonCommand) -> anyhow::Re
                 .output
                 .result(&json!({"file": path}), || path.clone())
         }
-        PersonCommand::Erase { person: user } => {
+        PersonCommand::Erase { person: user, yes } => {
             let body = json!({"user": user});
-            submit(&context.api()?, "/v1/person/forget", &body).await?;
+            let api = context.api()?;
+            let effect = preview(&api, "forget_person", &body);
+            confirm_on_terminal(context.output, yes, effect).await?;
+            submit(&api, "/v1/person/forget", &body).await?;
             let done = json!({"forgotten": user});
             context.output.result(&done, || {
                 format!(

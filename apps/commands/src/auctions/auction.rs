@@ -4,6 +4,7 @@ use anyhow::Context as _;
 use app_rules::Currency;
 use app_rules::archive::ended::Kind;
 use clap::{Args, Subcommand};
+use cli_platform::common::confirm::confirm_on_terminal;
 use cli_shared::api::escape;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
@@ -14,6 +15,7 @@ use sheets::amount;
 
 use crate::archive::{ArchiveArgs, archive};
 use crate::client::{Auction, Bid, Estimate};
+use crate::previews::preview;
 
 /// `grid auction …`
 #[derive(Debug, Subcommand)]
@@ -51,6 +53,9 @@ pub(crate) enum AuctionCommand {
     Cancel {
         /// Auction ID
         auction_id: String,
+        /// Do not ask for confirmation on a terminal
+        #[arg(long)]
+        yes: bool,
     },
     /// Archive ended auctions: evict them from the nodes' memory and serve them from the database
     Archive(ArchiveArgs),
@@ -110,7 +115,10 @@ pub(crate) async fn run(context: &Context, command: AuctionCommand) -> anyhow::R
         AuctionCommand::Show { auction_id } => show(context, &auction_id).await,
         AuctionCommand::Start { auction_id } => change_status(context, &auction_id, "start").await,
         AuctionCommand::Close { auction_id } => change_status(context, &auction_id, "close").await,
-        AuctionCommand::Cancel { auction_id } => {
+        AuctionCommand::Cancel { auction_id, yes } => {
+            let (api, request) = (context.api()?, json!({"auction_id": auction_id}));
+            let effect = preview(&api, "cancel_auction", &request);
+            confirm_on_terminal(context.output, yes, effect).await?;
             change_status(context, &auction_id, "cancel").await
         }
         AuctionCommand::Archive(args) => archive(context, Kind::Auction, args).await,

@@ -33,3 +33,19 @@ pub(crate) async fn confirm(output: Output, yes: bool, effect: &str) -> anyhow::
         false => Err(Failure::Usage(format!("this {effect}: confirm with --yes")).into()),
     }
 }
+
+/// Like [`confirm`], for a command that scripts may run without `--yes`. Only a terminal awaits `effect`, and gets the question.
+pub async fn confirm_on_terminal(
+    output: Output,
+    yes: bool,
+    effect: impl Future<Output = anyhow::Result<String>>,
+) -> anyhow::Result<()> {
+    if yes || !is_interactive(output) {
+        return Ok(());
+    }
+    // The act may be urgent, and may work although its preview does not.
+    let effect = effect.await.unwrap_or_else(|error| {
+        format!("cannot be undone, and its effect could not be read ({error:#})")
+    });
+    confirm(output, false, &effect).await
+}

@@ -1,6 +1,6 @@
 //! Helpers that many commands share: error conversion, confirmation prompts, and parsing and formatting times.
 
-pub(crate) mod confirm;
+pub mod confirm;
 pub mod moment;
 pub mod time_format;
 pub mod to_failure;

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use uuid::Uuid;
 
+use crate::common::confirm::confirm_on_terminal;
 use crate::recovery::outbox_hold;
 use crate::security::keys::{Keys as _, read_ticket_key};
 use crate::status::cluster::ClusterStatus;
@@ -56,6 +57,9 @@ pub(crate) enum OutboxCommand {
     Drop {
         /// Job ID as PARTITION:NUMBER, such as 3:17
         job: String,
+        /// Do not ask for confirmation on a terminal
+        #[arg(long)]
+        yes: bool,
     },
     /// Show the secret that a receiver uses to verify outgoing webhooks
     Secret {
@@ -133,7 +137,11 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
         OutboxCommand::Retry { job: Some(job), .. } => step(context, &api()?, &job, "retry").await,
         OutboxCommand::Retry { kind, .. } => retry_all(context, &api()?, kind.as_deref()).await,
         OutboxCommand::Suspend { job } => step(context, &api()?, &job, "suspend").await,
-        OutboxCommand::Drop { job } => step(context, &api()?, &job, "drop").await,
+        OutboxCommand::Drop { job, yes } => {
+            let api = api()?;
+            confirm_on_terminal(context.output, yes, Box::pin(drop_effect(&api, &job))).await?;
+            step(context, &api, &job, "drop").await
+        }
         OutboxCommand::Secret {
             receiver,
             ticket_key,
@@ -271,6 +279,17 @@ async fn step(context: &Context, api: &Api, job: &str, step: &str) -> anyhow::Re
     }
     let done = json!({"errand": job, "step": step});
     context.output.result(&done, || format!("{job}: {step}"))
+}
+
+async fn drop_effect(api: &Api, id: &str) -> anyhow::Result<String> {
+    let mut jobs = fetch_jobs(api).await?.into_iter().map(|(_, job)| job);
+    let job = jobs.find(|job| format!("{}:{}", job.partition, job.number) == id);
+    let job = job.ok_or_else(|| anyhow::anyhow!("job {id} is not listed"))?;
+    let kind = job.kind.as_deref().unwrap_or("outbox");
+    Ok(format!(
+        "drops the {kind} job that {} opened at {}",
+        job.entity, job.opened_at
+    ))
 }
 
 /// Sends an idempotent request to the partition's leader. Returns `false` if the job does not exist.

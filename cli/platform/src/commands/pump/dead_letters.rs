@@ -19,6 +19,7 @@ use uuid::Uuid;
 use super::operator;
 use crate::application::Build;
 use crate::commands::sql::database::DatabaseArgs;
+use crate::common::confirm::{is_interactive, prompt};
 use crate::common::to_failure::ToFailure;
 
 /// The most changes that one list shows.
@@ -262,8 +263,44 @@ fn retry_text(retried: &[RetryOutcome]) -> String {
     rows.to_string()
 }
 
+/// On a terminal, shows the changes, and returns whether the operator agrees to drop them.
+async fn ask_to_drop(context: &Context, args: &DropArgs) -> anyhow::Result<bool> {
+    if !is_interactive(context.output) {
+        return Ok(false);
+    }
+    let mut operator = operator(&args.database, context).await?;
+    let filter = DeadLetterFilter {
+        partition: None,
+        entity: args.entity,
+    };
+    let changes = match args.place {
+        Some(place) => operator.dead_lettered_at(place).await.map(|one| vec![one]),
+        None => operator.dead_lettered(filter, LIST_MAX).await,
+    };
+    operator.close().await;
+    let changes = changes.map_err(ToFailure::failure)?;
+    let mut kinds = BTreeMap::<&str, u32>::new();
+    for change in &changes {
+        *kinds.entry(&change.kind).or_default() += 1;
+    }
+    let kinds: Vec<_> = kinds
+        .iter()
+        .map(|(kind, count)| format!("{count} {kind}"))
+        .collect();
+    let more = if changes.len() < LIST_MAX as usize {
+        ""
+    } else {
+        " or more"
+    };
+    let (count, kinds) = (changes.len(), kinds.join(", "));
+    prompt(&format!(
+        "This drops {count}{more} changes ({kinds}). Continue?"
+    ))
+    .await
+}
+
 async fn drop_changes(context: &Context, args: &DropArgs) -> anyhow::Result<()> {
-    if !args.accept_data_loss {
+    if !args.accept_data_loss && !Box::pin(ask_to_drop(context, args)).await? {
         let text = "dropped changes never reach the database; confirm with --accept-data-loss, or fix \
                     the cause and run `grid pump dlq retry`";
         return Err(Failure::Usage(text.to_owned()).into());

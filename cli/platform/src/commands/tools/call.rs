@@ -17,6 +17,8 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::call_unit::{self, UnitCall};
+use crate::application::CliApplication;
+use crate::common::confirm::confirm_on_terminal;
 
 /// The longest JSON that is read from standard input, in bytes.
 const INPUT_BYTES_MAX: u64 = 1 << 20;
@@ -37,13 +39,17 @@ pub(crate) struct CallArgs {
     /// Show the call's parameters without making the call
     #[arg(long)]
     describe: bool,
+    /// Do not ask before a destructive call on a terminal
+    #[arg(long)]
+    yes: bool,
 }
 
 pub(crate) async fn run(
-    calls: &CallTable,
+    apps: &dyn CliApplication,
     context: &Context,
     args: CallArgs,
 ) -> anyhow::Result<()> {
+    let calls = apps.calls();
     let Some(name) = &args.name else {
         return list(calls, context);
     };
@@ -72,6 +78,11 @@ pub(crate) async fn run(
     }
     let api = context.api()?;
     let mut request: Fields = input(&args)?;
+    if call.destroys.is_some() {
+        let fields = serde_json::to_value(&request)?;
+        let effect = apps.preview(&api, call.standard_name(), &fields);
+        confirm_on_terminal(context.output, args.yes, effect).await?;
+    }
     let path = address(call, &mut request)?;
     let answer: Box<RawValue> = match call.is_command() {
         true => {

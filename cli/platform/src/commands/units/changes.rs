@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 
 use super::DestructiveArgs;
 use super::cargo::module_at;
-use crate::common::confirm::confirm;
+use crate::common::confirm::{confirm, is_interactive};
+use crate::doctor::UnitListing;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The command stops waiting for a change that has made no progress for this long.
@@ -157,7 +158,22 @@ pub(super) async fn roll_back(
 pub(super) async fn remove(context: &Context, args: DestructiveArgs) -> anyhow::Result<()> {
     let (api, unit) = (context.api()?, &args.unit.name);
     description(&api, unit).await?;
-    let effect = format!("deletes `{unit}` with all its entities");
+    let mut effect = format!("deletes `{unit}` with all its entities");
+    if !args.yes && is_interactive(context.output) {
+        let list: UnitListing = api.get("/admin/v1/units").await?;
+        let mut statuses = list.units.iter().map(|listed| &listed.status);
+        if let Some(status) = statuses.find(|status| status.unit == *unit) {
+            let at_least = if list.unreachable.is_empty() {
+                ""
+            } else {
+                "at least "
+            };
+            effect = format!(
+                "deletes `{unit}` with {at_least}{} entities, {} timers and {} messages",
+                status.entities, status.timers, status.messages
+            );
+        }
+    }
     confirm(context.output, args.yes, &effect).await?;
     let started = start(&api, Subject::Unit, unit, "remove", json!({})).await?;
     finish(context, &api, started, "removed").await
