@@ -4,7 +4,7 @@
 //! [`ClusterSettings`] must be equal on all nodes of a grid: nodes compare their [`ClusterSettings::fingerprint`] in the
 //! handshake. [`NodeSettings`], [`GatewaySettings`] and [`PumpSettings`] may differ from node to node.
 //!
-//! This crate only reads the file and the environment. Other crates apply the settings.
+//! This crate only reads the file, the environment and secrets. Other crates apply the settings.
 
 mod aliases;
 mod backup;
@@ -13,6 +13,7 @@ mod edge;
 mod export;
 mod gateway_tls;
 mod identity;
+mod key_ring;
 mod load;
 mod mail;
 mod objectives;
@@ -20,6 +21,7 @@ mod passes;
 mod payments;
 mod pump;
 mod quotas;
+mod reloading;
 mod secret;
 mod services;
 mod settings;
@@ -37,6 +39,7 @@ pub use identity::{
     DefaultRole, IdentityMode, IdentitySettings, LoginToken, Network, ProtectedRole, TENANT,
     TokenAlgorithm,
 };
+pub use key_ring::KeyRing;
 pub use load::{ConfigError, ENVIRONMENT_PREFIX, is_set, load};
 pub use mail::MailSettings;
 pub use objectives::{ObjectiveSettings, Percent};
@@ -44,6 +47,7 @@ pub use passes::{ApplePassSettings, GooglePassSettings, PassSettings};
 pub use payments::{PaymentSettings, ReceiptSettings, StripeSettings, YooKassaSettings};
 pub use pump::PumpSettings;
 pub use quotas::{QuotaLimits, QuotaSettings};
+pub use reloading::Reloading;
 pub use secret::SharedSecret;
 pub use services::ServiceSettings;
 pub use settings::{

@@ -10,7 +10,7 @@ use std::time::Duration;
 use async_recursion::async_recursion;
 use grid::jobs::JobSpec;
 use grid::{GridClient, RoutingClient};
-use grid_config::GatewaySettings;
+use grid_config::{GatewaySettings, KeyRing, Reloading};
 use processing_unit::Platform;
 use tokio::sync::Semaphore;
 
@@ -90,7 +90,7 @@ pub struct GatewayOptions {
     /// The `[gateway]` section of the settings.
     pub settings: GatewaySettings,
     /// The secret Ed25519 key that ticket codes are signed with; the same on all gateways of a grid.
-    pub ticket_key: [u8; 32],
+    pub ticket_key: KeyRing,
     /// How callers are authenticated.
     pub mode: Mode,
     /// The web pages and assets to serve.
@@ -142,7 +142,8 @@ impl Gateway {
             source: std::io::Error::other(error.to_string()),
         };
         let seed = getrandom::u64().map_err(random_error)?;
-        let keys = CommandKeys::new(&options.ticket_key).map_err(random_error)?;
+        // A retry must be recognised across a rotation.
+        let keys = CommandKeys::new(options.ticket_key.first()).map_err(random_error)?;
         let grid = Arc::new(Grid::new(client, keys, settings.request_timeout_ms));
         let app = (options.application)(&Setup {
             settings: &settings,
@@ -155,8 +156,7 @@ impl Gateway {
         let kind = topics.codec().kind();
         let from_app = (app.token_issuers(), app.roles());
         let identity = Identity::new(&mode, &settings, from_app, is_loopback, &grid)?;
-        let metrics_token = settings.metrics_token_file.as_deref();
-        let metrics_token = metrics_token.map(read_metrics_token).transpose()?;
+        let metrics_token = follow_metrics_tokens(&settings)?;
         let edge = Arc::new(Edge::new(&settings, seed));
         let calls: Vec<_> = table.iter().map(|call| (call.name, call.is_flat)).collect();
         let metrics = Arc::new(Metrics::new(
@@ -378,13 +378,26 @@ fn open_listener(
     }
 }
 
-fn read_metrics_token(path: &Path) -> Result<AdminToken, GatewayError> {
+fn follow_metrics_tokens(
+    settings: &GatewaySettings,
+) -> Result<Option<Reloading<Vec<AdminToken>>>, GatewayError> {
+    let Some(path) = settings.metrics_token_file.clone() else {
+        return Ok(None);
+    };
+    Reloading::new(vec![path.clone()], move || read_metrics_tokens(&path)).map(Some)
+}
+
+/// The file has one token on each line, so that scrapers can change theirs one by one.
+fn read_metrics_tokens(path: &Path) -> Result<Vec<AdminToken>, GatewayError> {
     let unusable = |why| GatewayError::MetricsToken {
         path: path.to_owned(),
         why,
     };
     let text = std::fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
-    AdminToken::parse(&text)
+    text.trim()
+        .split('\n')
+        .map(AdminToken::parse)
+        .collect::<Result<Vec<_>, _>>()
         .map_err(|_| unusable("a token for metrics has 64 hexadecimal digits".to_owned()))
 }
 

@@ -58,7 +58,7 @@ pub struct Shared {
     /// Renders the process's metrics, once a source is set.
     pub(crate) metrics_text: MetricsText,
     /// The token for metrics scrapers that do not have the admin token.
-    pub(crate) metrics_token: Option<AdminToken>,
+    pub(crate) metrics_token: Option<grid_config::Reloading<Vec<AdminToken>>>,
     /// `None` in a standalone gateway.
     pub(crate) admin: Option<AdminAccess>,
     /// The progress of outbox jobs, once their runner has started.

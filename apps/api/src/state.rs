@@ -42,7 +42,7 @@ impl AppState {
             logins: Logins::new(setup.mode, &setup.settings.identity, setup.ticket_key),
             statuses: StatusCache::new(STATUSES_CACHED_MAX),
             google: GoogleWallet::default(),
-            mailboxes: Mailboxes::new(setup.ticket_key),
+            mailboxes: Mailboxes::new(setup.ticket_key.first()),
             naming: tokio::sync::OnceCell::new(),
             login_batching: LoginBatching::default(),
             hashing: Hashing::default(),

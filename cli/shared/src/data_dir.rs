@@ -383,7 +383,9 @@ impl DataDir {
 /// Parses a hex-encoded secret key.
 #[must_use]
 pub fn parse_secret(text: &str) -> Option<[u8; SECRET_BYTES]> {
-    hex::FromHex::from_hex(text).ok()
+    // In a key ring, only the signing key is alone on its line.
+    text.lines()
+        .find_map(|line| hex::FromHex::from_hex(line.trim()).ok())
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use sqlx::{ConnectOptions, Connection, PgConnection, Row};
 
 use super::access::{AccessError, UnsuitableServer};
 use super::timeouts::within;
+use super::url_file;
 
 /// Timeout for establishing a connection.
 pub(crate) const CONNECT_WAIT: Duration = Duration::from_secs(10);
@@ -43,6 +44,7 @@ const IGNORED_PARAMETER: &str = "target_session_attrs";
 /// A parsed database URL, with connection options for each host.
 #[derive(Clone)]
 pub(crate) struct Address {
+    url: String,
     servers: Vec<PgConnectOptions>,
 }
 
@@ -70,6 +72,7 @@ impl Address {
         let urls = split_hosts(url);
         let servers = urls.iter().map(|url| options(url, has_ca));
         Ok(Self {
+            url: url.to_owned(),
             servers: servers.collect::<Result<_, _>>()?,
         })
     }
@@ -93,8 +96,39 @@ impl Address {
         }
     }
 
+    /// Reads the URL's file and the password file again, because the credentials may have been rotated.
+    fn with_current_credentials(&self) -> Self {
+        let target = |server: &PgConnectOptions| {
+            (
+                host_of(server),
+                server
+                    .get_database()
+                    .unwrap_or(server.get_username())
+                    .to_owned(),
+            )
+        };
+        match Self::parse(&url_file::current(&self.url)) {
+            Ok(new)
+                if new
+                    .servers
+                    .iter()
+                    .map(target)
+                    .eq(self.servers.iter().map(target)) =>
+            {
+                new
+            }
+            _ => {
+                tracing::error!(
+                    "the changed database URL is invalid or names another database: correct it, or restart the node"
+                );
+                self.clone()
+            }
+        }
+    }
+
     async fn open(&self, name: &str) -> Result<ProbedConnection, sqlx::Error> {
-        let openings = self.servers.iter().map(|server| open(server, name));
+        let servers = self.with_current_credentials().servers;
+        let openings = servers.iter().map(|server| open(server, name));
         let mut openings: FuturesUnordered<_> = openings.collect();
         let mut standby = None;
         let mut failure = sqlx::Error::Configuration("it names no server".into());

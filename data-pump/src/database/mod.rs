@@ -35,6 +35,7 @@ mod supervisor;
 #[cfg(test)]
 mod tests;
 mod timeouts;
+mod url_file;
 mod writeback;
 
 use async_recursion::async_recursion;
@@ -51,6 +52,7 @@ pub use private::{HiddenSocket, PrivateServer};
 pub(crate) use queries::{connect_as, execute, has_table};
 pub(crate) use sqlstate::{ErrorAction, classify, sqlstate};
 pub(crate) use timeouts::{wait_for_outage, within};
+pub use url_file::follow_url_file;
 
 /// The environment variable that names a database when no option does.
 pub const DATABASE_URL_VARIABLE: &str = "DATABASE_URL";

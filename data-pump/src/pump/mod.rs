@@ -57,7 +57,7 @@ use uuid::Uuid;
 
 use crate::application::SqlApplication;
 use crate::archive::{ArchiveKey, Seal};
-use crate::audit::{AuditKey, from_hex};
+use crate::audit::AuditKey;
 use connections::Connections;
 pub use connections::WRITE_WAIT;
 pub use control::{OperatorError, PartitionControl, PumpOperator};
@@ -392,12 +392,14 @@ async fn publish_lag(statuses: Statuses, writers: Vec<Job>, job: Job) {
 fn read_earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
     let read = |file: &PathBuf| {
         let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
-        let digits = || "the file must contain 64 hexadecimal digits".to_owned();
-        let key = text.and_then(|text| from_hex(text.trim()).ok_or_else(digits));
+        let key = text.and_then(|text| text.parse::<grid_config::KeyRing>());
         let file = file.display();
         key.inspect_err(|why| tracing::error!(%file, why, "an earlier ticket key cannot be read"))
             .ok()
     };
-    let keys = files.iter().filter_map(read);
-    keys.map(|key| ArchiveKey::of(&key)).collect()
+    let rings: Vec<_> = files.iter().filter_map(read).collect();
+    rings
+        .iter()
+        .flat_map(|ring| ring.all().map(ArchiveKey::of))
+        .collect()
 }

@@ -102,6 +102,8 @@ pub(crate) struct Security {
 struct GatewaySecret {
     /// Derived from the secret in the settings; `None` admits every gateway.
     key: Option<[u8; 32]>,
+    /// That key, and others during a rotation.
+    accepted: Vec<[u8; 32]>,
     is_required: AtomicBool,
 }
 
@@ -110,6 +112,11 @@ impl GatewaySecret {
         let context = "spacegrid gateways without certificates";
         Self {
             key: shared.map(|shared| blake3::derive_key(context, shared.reveal())),
+            accepted: shared
+                .into_iter()
+                .flat_map(SharedSecret::accepted)
+                .map(|secret| blake3::derive_key(context, secret))
+                .collect(),
             is_required: AtomicBool::new(true),
         }
     }
@@ -322,17 +329,18 @@ impl Security {
         identity.check_dialler(hello)?;
         let is_plaintext_gateway =
             matches!(identity, PeerIdentity::Unproven) && hello.role == Role::Gateway;
-        let Some(proof) = self
-            .gateways
-            .proof(hello.from)
-            .filter(|_| is_plaintext_gateway)
-        else {
+        if !is_plaintext_gateway || self.gateways.key.is_none() {
             return Ok(());
-        };
+        }
+        let proof = |key: &[u8; 32]| blake3::keyed_hash(key, &hello.from.to_le_bytes());
         let presented = blake3::Hash::from_hex(&hello.fingerprint);
         // Hashes are compared in constant time.
-        if presented.is_ok_and(|presented| presented == proof)
-            || !self.gateways.is_required.load(Ordering::Relaxed)
+        if presented.is_ok_and(|presented| {
+            self.gateways
+                .accepted
+                .iter()
+                .any(|key| presented == proof(key))
+        }) || !self.gateways.is_required.load(Ordering::Relaxed)
         {
             return Ok(());
         }

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use gateway::application::Setup;
 use gateway::{GatewayError, Shared};
 use grid::jobs::JobSpec;
-use grid_config::GatewaySettings;
+use grid_config::{GatewaySettings, KeyRing};
 use jiff::tz::TimeZone;
 use tickets::{Issuer, PassService, TicketSigner};
 
@@ -46,7 +46,7 @@ impl CoreState {
             purchases: PurchaseLog::default(),
             payments: OnceLock::new(),
             issuer: Arc::new(ticket_issuer(setup.settings, setup.ticket_key)?),
-            signer: Arc::new(TicketSigner::new(setup.ticket_key)),
+            signer: Arc::new(TicketSigner::from_ring(setup.ticket_key)),
         })
     }
 }
@@ -78,10 +78,7 @@ impl CoreExt for Shared {
 }
 
 /// Builds the settings that all ticket documents share.
-fn ticket_issuer(
-    settings: &GatewaySettings,
-    ticket_key: &[u8; 32],
-) -> Result<Issuer, GatewayError> {
+fn ticket_issuer(settings: &GatewaySettings, ticket_key: &KeyRing) -> Result<Issuer, GatewayError> {
     let font = settings.ticket_font_file.as_deref();
     let font = font.map(std::fs::read).transpose();
     let font = font.map_err(|source| GatewayError::Io {

@@ -14,6 +14,7 @@ use gateway::auth::roles::Roles;
 use gateway::auth::tokens::issuers::RestrictedKey;
 use gateway::auth::{Caller, Role};
 use gateway::{ErrorCode, Failure, IdentityKey, IdentityPublicKey, TokenSpec};
+use grid_config::KeyRing;
 use ring::hmac;
 use serde::Serialize;
 use uuid::Uuid;
@@ -32,7 +33,7 @@ const SIGN_BYTES: usize = 16;
 #[derive(Clone, Debug)]
 pub(super) struct GuestKey {
     logins: IdentityKey,
-    mac_key: hmac::Key,
+    seeds: KeyRing,
 }
 
 /// The content of an emailed link.
@@ -50,12 +51,16 @@ pub(crate) struct GuestLogin {
     expires_in: u64,
 }
 
+fn mac(seed: &[u8; 32], text: &[u8]) -> hmac::Tag {
+    hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, seed), text)
+}
+
 impl GuestKey {
-    pub(super) fn of(ticket_key: &[u8; 32]) -> Self {
-        let seed = derive_key(ticket_key, "spacegrid logins of guests");
+    pub(super) fn of(ticket_key: &KeyRing) -> Self {
+        let seeds = ticket_key.map(|key| derive_key(key, "spacegrid logins of guests"));
         Self {
-            logins: IdentityKey::from_seed(&seed),
-            mac_key: hmac::Key::new(hmac::HMAC_SHA256, &seed),
+            logins: IdentityKey::from_ring(&seeds),
+            seeds,
         }
     }
 
@@ -63,22 +68,25 @@ impl GuestKey {
     pub(super) fn user_id(&self, random: u128) -> Uuid {
         let user_id = uuid::Builder::from_custom_bytes(random.to_be_bytes()).into_uuid();
         let mut bytes = user_id.into_bytes();
-        let guest_tag = self.guest_tag(&bytes);
+        let guest_tag = Self::guest_tag(self.seeds.signing(), &bytes);
         bytes[RANDOM_BYTES..].copy_from_slice(&guest_tag);
         Uuid::from_bytes(bytes)
     }
 
-    fn guest_tag(&self, user_id: &[u8; 16]) -> [u8; 16 - RANDOM_BYTES] {
-        let tag = hmac::sign(&self.mac_key, &user_id[..RANDOM_BYTES]);
+    fn guest_tag(seed: &[u8; 32], user_id: &[u8; 16]) -> [u8; 16 - RANDOM_BYTES] {
+        let tag = mac(seed, &user_id[..RANDOM_BYTES]);
         std::array::from_fn(|at| tag.as_ref()[at])
     }
 
     pub(super) fn is_guest(&self, user: Uuid) -> bool {
-        user.as_bytes()[RANDOM_BYTES..] == self.guest_tag(user.as_bytes())
+        // A user ID outlives the key that tagged it.
+        self.seeds
+            .all()
+            .any(|seed| user.as_bytes()[RANDOM_BYTES..] == Self::guest_tag(seed, user.as_bytes()))
     }
 
-    fn sign(&self, link: &str) -> String {
-        let tag = hmac::sign(&self.mac_key, format!("way back {link}").as_bytes());
+    fn sign(seed: &[u8; 32], link: &str) -> String {
+        let tag = mac(seed, format!("way back {link}").as_bytes());
         URL_SAFE_NO_PAD.encode(&tag.as_ref()[..SIGN_BYTES])
     }
 
@@ -92,7 +100,7 @@ impl GuestKey {
             ended => format!("{}.{last_day}.{ended}", user.simple()),
         };
         self.is_guest(user)
-            .then(|| format!("{link}.{}", self.sign(&link)))
+            .then(|| format!("{link}.{}", Self::sign(self.seeds.signing(), &link)))
     }
 
     /// Verifies a link's signature and expiry. Only the user's partition knows whether it was revoked.
@@ -102,8 +110,11 @@ impl GuestKey {
         let (last_day, links_ended) = rest.split_once('.').unwrap_or((rest, "0"));
         let links_ended = links_ended.parse().ok()?;
         // Compare digests, so that timing reveals nothing about the correct signature.
-        let digest = |sign: &str| hmac::sign(&self.mac_key, sign.as_bytes());
-        let is_signed = digest(sign).as_ref() == digest(&self.sign(link)).as_ref();
+        let digest = |sign: &str| mac(self.seeds.signing(), sign.as_bytes());
+        let is_signed = self
+            .seeds
+            .accepted()
+            .any(|seed| digest(sign).as_ref() == digest(&Self::sign(seed, link)).as_ref());
         let is_unexpired = now_s / 86_400 <= last_day.parse().ok()?;
         let user = Uuid::try_parse(user).ok()?;
         (is_signed && is_unexpired).then_some(ReturnLink { user, links_ended })
@@ -145,8 +156,8 @@ mod tests {
 
     #[test]
     fn a_return_link_is_only_for_guests_and_expires() {
-        let key = GuestKey::of(&[7; 32]);
-        let other = GuestKey::of(&[8; 32]);
+        let key = GuestKey::of(&[7; 32].into());
+        let other = GuestKey::of(&[8; 32].into());
         let now_s = 1_800_000_000;
         for random in [0, 1, u128::MAX, 0x0123_4567_89ab_cdef_0123_4567_89ab_cdef] {
             let guest = key.user_id(random);

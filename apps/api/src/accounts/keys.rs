@@ -1,4 +1,4 @@
-//! The keys that gateways use for accounts. All derive from the ticket key, so replacing that key logs every user out.
+//! The keys that gateways use for accounts. All derive from the ticket key, so withdrawing a key ends the sessions that began under it.
 
 use std::net::IpAddr;
 
@@ -12,6 +12,7 @@ use gateway::auth::roles::Roles;
 use gateway::auth::tokens::issuers::SessionTokens;
 use gateway::auth::tokens::verifier::TokenError;
 use gateway::auth::{Caller, TOKEN_LIFE_S};
+use grid_config::KeyRing;
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
@@ -54,10 +55,10 @@ struct Claims {
 }
 
 pub(crate) struct AccountKeys {
-    names: hmac::Key,
-    totp_key: [u8; 32],
+    names: KeyRing,
+    totp_keys: KeyRing,
     signing: EncodingKey,
-    checking: DecodingKey,
+    checking: Vec<DecodingKey>,
     validation: Validation,
     /// The encoded JWT header, which distinguishes these tokens from a provider's.
     token_prefix: String,
@@ -88,20 +89,38 @@ fn header() -> Header {
     }
 }
 
+fn keyed_hash(key: &[u8; 32], purpose: Purpose, text: &[u8]) -> Uuid {
+    let mut hash = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, key));
+    hash.update(&[purpose as u8]);
+    hash.update(text);
+    let tag = hash.sign();
+    Uuid::from_bytes(std::array::from_fn(|at| tag.as_ref()[at]))
+}
+
+fn totp_cipher(key: &[u8; 32]) -> Option<LessSafeKey> {
+    UnboundKey::new(&AES_256_GCM, key)
+        .ok()
+        .map(LessSafeKey::new)
+}
+
 impl AccountKeys {
-    pub(crate) fn new(ticket_key: &[u8; 32]) -> Self {
-        let secret = derive_key(ticket_key, "spacegrid tokens of accounts");
-        let names = derive_key(ticket_key, "spacegrid names of accounts");
-        let signing = EncodingKey::from_secret(&secret);
+    pub(crate) fn new(ticket_key: &KeyRing) -> Self {
+        let derive = |purpose: &str| ticket_key.map(|key| derive_key(key, purpose));
+        let secrets = derive("spacegrid tokens of accounts");
+        let signing = EncodingKey::from_secret(secrets.signing());
+        let checking = secrets
+            .accepted()
+            .map(|secret| DecodingKey::from_secret(secret))
+            .collect();
         let sample = jsonwebtoken::encode(&header(), &(), &signing).unwrap_or_default();
         let mut validation = Validation::new(Algorithm::HS256);
         validation.set_issuer(&[ISSUER]);
         validation.set_audience(&[ISSUER]);
         validation.leeway = 0;
         Self {
-            names: hmac::Key::new(hmac::HMAC_SHA256, &names),
-            totp_key: derive_key(ticket_key, "spacegrid secrets of authenticator apps"),
-            checking: DecodingKey::from_secret(&secret),
+            names: derive("spacegrid names of accounts"),
+            totp_keys: derive("spacegrid secrets of authenticator apps"),
+            checking,
             token_prefix: format!("{}.", sample.split('.').next().unwrap_or_default()),
             signing,
             validation,
@@ -110,11 +129,24 @@ impl AccountKeys {
 
     /// The HMAC of `text`, truncated to a UUID.
     pub(crate) fn name(&self, purpose: Purpose, text: &[u8]) -> Uuid {
-        let mut hash = hmac::Context::with_key(&self.names);
-        hash.update(&[purpose as u8]);
-        hash.update(text);
-        let tag = hash.sign();
-        Uuid::from_bytes(std::array::from_fn(|at| tag.as_ref()[at]))
+        let key = match purpose {
+            // Gateways must agree on these while some of them already sign with a new key.
+            Purpose::Tries | Purpose::Request | Purpose::RecoveryCode => {
+                self.names.accepted().next().unwrap_or(self.names.signing())
+            }
+            Purpose::Session | Purpose::Device | Purpose::Challenge | Purpose::Gift => {
+                self.names.signing()
+            }
+        };
+        keyed_hash(key, purpose, text)
+    }
+
+    /// Whether [`Self::name`] returned `name` under a key that is still accepted.
+    pub(crate) fn is_name(&self, purpose: Purpose, text: &[u8], name: Uuid) -> bool {
+        self.names.accepted().any(|key| {
+            let expected = keyed_hash(key, purpose, text);
+            bool::from(expected.as_bytes()[..].ct_eq(&name.as_bytes()[..]))
+        })
     }
 
     /// Encodes two IDs as a signed string.
@@ -125,14 +157,11 @@ impl AccountKeys {
 
     /// The IDs in a string from [`Self::sign`], if its signature is valid.
     pub(crate) fn signed(&self, purpose: Purpose, text: &str) -> Option<(Uuid, Uuid)> {
-        let [first, second, _] = ids(text)?;
-        let expected = self.sign(purpose, (first, second));
-        bool::from(expected.as_bytes().ct_eq(text.trim().as_bytes())).then_some((first, second))
-    }
-
-    fn totp_cipher(&self) -> Option<LessSafeKey> {
-        let key = UnboundKey::new(&AES_256_GCM, &self.totp_key);
-        key.ok().map(LessSafeKey::new)
+        let [first, second, signature] = ids(text)?;
+        let signed = format!("{}.{}", first.simple(), second.simple());
+        let is_canonical = text.trim() == format!("{signed}.{}", signature.simple());
+        (is_canonical && self.is_name(purpose, signed.as_bytes(), signature))
+            .then_some((first, second))
     }
 
     /// Encrypts the secret of an authenticator app for one account, so that logs, snapshots and backups do not reveal it.
@@ -144,19 +173,21 @@ impl AccountKeys {
         nonce: [u8; NONCE_LEN],
     ) -> Option<String> {
         let (mut text, once) = (secret.to_vec(), Nonce::assume_unique_for_key(nonce));
-        let cipher = self.totp_cipher()?;
+        let cipher = totp_cipher(self.totp_keys.signing())?;
         let sealed = cipher.seal_in_place_append_tag(once, Aad::from(user.0), &mut text);
         sealed.ok()?;
         Some(URL_SAFE_NO_PAD.encode([&nonce[..], &text].concat()))
     }
 
-    /// `None` if the text is damaged, another account's, or encrypted under an earlier ticket key.
+    /// `None` if the text is damaged, another account's, or encrypted under a ticket key that is lost.
     pub(crate) fn decrypt(&self, user: UserId, encrypted: &str) -> Option<Vec<u8>> {
-        let mut bytes = URL_SAFE_NO_PAD.decode(encrypted).ok()?;
-        let (nonce, text) = bytes.split_first_chunk_mut()?;
-        let (cipher, nonce) = (self.totp_cipher()?, Nonce::assume_unique_for_key(*nonce));
-        let secret = cipher.open_in_place(nonce, Aad::from(user.0), text);
-        Some(secret.ok()?.to_vec())
+        self.totp_keys.all().find_map(|key| {
+            let mut bytes = URL_SAFE_NO_PAD.decode(encrypted).ok()?;
+            let (nonce, text) = bytes.split_first_chunk_mut()?;
+            let (cipher, nonce) = (totp_cipher(key)?, Nonce::assume_unique_for_key(*nonce));
+            let secret = cipher.open_in_place(nonce, Aad::from(user.0), text);
+            Some(secret.ok()?.to_vec())
+        })
     }
 
     /// Issues an access token for a session.
@@ -194,8 +225,12 @@ impl SessionTokens for AccountKeys {
     }
 
     fn verify(&self, token: &str, address: IpAddr) -> Result<Caller, TokenError> {
-        let read = jsonwebtoken::decode::<Claims>(token, &self.checking, &self.validation);
-        let claims = read.map_err(|error| TokenError::of(error.kind()))?.claims;
+        let mut attempts = self.checking.iter().map(|key| {
+            jsonwebtoken::decode::<Claims>(token, key, &self.validation)
+                .map_err(|error| TokenError::of(error.kind()))
+        });
+        let read = attempts.find(|read| !matches!(read, Err(TokenError::Signature)));
+        let claims = read.unwrap_or(Err(TokenError::Signature))?.claims;
         let roles = Roles::of(claims.roles.iter().map(String::as_str), ROLES);
         let user = UserId(claims.sub);
         Ok(Caller {
@@ -213,8 +248,42 @@ mod tests {
     use super::*;
 
     #[test]
+    fn withdrawing_a_key_ends_its_tokens_and_sessions_but_no_second_factor() {
+        let old = AccountKeys::new(&[7; 32].into());
+        let (id, now_s) = (Uuid::from_u128(1), jsonwebtoken::get_current_timestamp());
+        let token = old
+            .issue((UserId(id), id), (Vec::new(), false), now_s)
+            .expect("issued");
+        let factor = old
+            .encrypt(UserId(id), b"secret", [3; 12])
+            .expect("encrypted");
+        let (session, gift) = (
+            old.name(Purpose::Session, b"s"),
+            old.sign(Purpose::Gift, (id, id)),
+        );
+        for (state, is_valid) in [
+            ("accepted", true),
+            ("withdrawn accept-tickets", false),
+            ("withdrawn", false),
+        ] {
+            let ring = format!("{} {state}\n{}", "07".repeat(32), "08".repeat(32));
+            let keys = AccountKeys::new(&ring.parse::<KeyRing>().expect("a ring"));
+            assert_eq!(
+                keys.verify(&token, Ipv4Addr::LOCALHOST.into()).is_ok(),
+                is_valid
+            );
+            assert_eq!(keys.is_name(Purpose::Session, b"s", session), is_valid);
+            assert_eq!(keys.signed(Purpose::Gift, &gift).is_some(), is_valid);
+            assert_eq!(keys.decrypt(UserId(id), &factor), Some(b"secret".to_vec()));
+        }
+    }
+
+    #[test]
     fn a_totp_secret_is_decrypted_only_for_its_account_and_grid() {
-        let (keys, other) = (AccountKeys::new(&[7; 32]), AccountKeys::new(&[8; 32]));
+        let (keys, other) = (
+            AccountKeys::new(&[7; 32].into()),
+            AccountKeys::new(&[8; 32].into()),
+        );
         let [ann, ben] = [1, 2].map(|number| UserId(Uuid::from_u128(number)));
         let text = keys.encrypt(ann, b"secret", [3; 12]).expect("encrypted");
         assert_eq!(keys.decrypt(ann, &text), Some(b"secret".to_vec()));
@@ -225,7 +294,10 @@ mod tests {
 
     #[test]
     fn a_signature_is_valid_only_for_its_purpose_and_grid_until_it_expires() {
-        let (keys, other) = (AccountKeys::new(&[7; 32]), AccountKeys::new(&[8; 32]));
+        let (keys, other) = (
+            AccountKeys::new(&[7; 32].into()),
+            AccountKeys::new(&[8; 32].into()),
+        );
         let pair = (Uuid::from_u128(1), Uuid::from_u128(2));
         let text = keys.sign(Purpose::Gift, pair);
         assert_eq!(keys.signed(Purpose::Gift, &text), Some(pair));

@@ -9,7 +9,7 @@ use gateway::auth::identity::now_s;
 use gateway::auth::tokens::issuers::TokenIssuers;
 use gateway::auth::{Role, random};
 use gateway::{ErrorCode, Failure, Mode};
-use grid_config::IdentitySettings;
+use grid_config::{IdentitySettings, KeyRing};
 use uuid::Uuid;
 
 use super::guest_key::{GuestKey, GuestLogin, ReturnLink};
@@ -26,7 +26,7 @@ pub(crate) struct Logins {
 }
 
 impl Logins {
-    pub(crate) fn new(mode: &Mode, settings: &IdentitySettings, ticket_key: &[u8; 32]) -> Self {
+    pub(crate) fn new(mode: &Mode, settings: &IdentitySettings, ticket_key: &KeyRing) -> Self {
         let is_trusted = matches!(mode, Mode::Trusted);
         let has_accounts = settings.accounts.unwrap_or(is_trusted);
         let has_guests = settings.guests_may_buy && !is_trusted;
@@ -35,7 +35,8 @@ impl Logins {
             keys: Arc::new(AccountKeys::new(ticket_key)),
             has_accounts,
             guests: has_guests.then(|| Arc::new(GuestKey::of(ticket_key))),
-            push_key: has_pushes.then(|| push_key(ticket_key).public()),
+            // A browser's subscription is bound to one key.
+            push_key: has_pushes.then(|| push_key(ticket_key.first()).public()),
         }
     }
 

@@ -110,5 +110,6 @@ async fn guest(State(shared): State<Arc<Shared>>) -> HttpResult {
 
 async fn ticket_key(State(shared): State<Arc<Shared>>) -> HttpResult {
     let public_key = shared.core().signer.public_key();
-    ok(&json!({"algorithm": "Ed25519", "public_key": public_key}))
+    let accepted = shared.core().signer.ticket_keys();
+    ok(&json!({"algorithm": "Ed25519", "public_key": public_key, "accepted_keys": accepted}))
 }

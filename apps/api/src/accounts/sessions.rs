@@ -129,10 +129,9 @@ pub(super) async fn renew(
     let account = store::account(context.grid(), user)
         .await?
         .ok_or_else(ended)?;
-    let hash = keys.name(Purpose::Session, secret.as_bytes());
     let session = account
         .session(session_id, now)
-        .filter(|session| session.secret == hash);
+        .filter(|session| keys.is_name(Purpose::Session, secret.as_bytes(), session.secret));
     if session.ok_or_else(ended)?.seen_at + SEEN_MS <= now {
         store::submit(context.grid(), user, AccountCommand::Seen(session_id)).await?;
     }

@@ -57,9 +57,9 @@ async fn receive(
         let now_s = jiff::Timestamp::now().as_second();
         let is_signed = settings
             .stripe_secret
-            .as_deref()
+            .as_ref()
             .zip(signature)
-            .is_some_and(|(secret, signature)| is_signed(secret, signature, &text, now_s));
+            .is_some_and(|(secret, signature)| is_signed(&secret.get(), signature, &text, now_s));
         if !is_signed {
             return Err(Failure::bad_request("the signature is wrong, missing or too old").into());
         }

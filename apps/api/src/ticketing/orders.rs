@@ -26,7 +26,7 @@ use gateway::calls::Permission::{LoggedIn, Owner, PublicByDefault};
 use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
 use grid::Read;
-use tickets::{ScanError, TicketSigner, verify_scanned};
+use tickets::{ScanError, TicketSigner};
 
 use super::ownership::{no_right, office};
 use super::schedule::shift_for_move;
@@ -188,7 +188,7 @@ fn read_ticket(signer: &TicketSigner, scanned: &mut CheckIn) -> Result<(), Failu
         return Ok(());
     };
     let refuse = |rejection| Err(refused(domains::Rejection::Tickets(rejection)));
-    match verify_scanned(&signer.public_key(), &code) {
+    match signer.verify_scanned(&code) {
         Ok(ticket) if ticket.event_id == scanned.event_id.0 => {
             scanned.ticket_id = Some(TicketId(ticket.ticket_id));
             scanned.seat = Some(ticket.seat);

@@ -238,7 +238,7 @@ impl Grid {
                 admin_token: AdminToken::parse(ADMIN_TOKEN).expect("a token"),
             },
             settings,
-            ticket_key: [7; 32],
+            ticket_key: [7; 32].into(),
             mode,
         })
         .expect("a gateway");

@@ -44,12 +44,12 @@ pub(crate) fn configure_payments(
     let stripe = settings.stripe.as_ref();
     let secret = stripe.and_then(|stripe| stripe.webhook_secret_file.as_deref());
     let secret = secret.map(|file| {
-        let read = std::fs::read_to_string(file);
+        let read = grid_config::Reloading::secret(file);
         read.with_context(|| format!("the webhook's secret in {}", file.display()))
     });
     let secret = secret.transpose()?;
     gateway.set_payments(PaymentSetup {
-        stripe_secret: secret.map(|secret| secret.trim().to_owned()),
+        stripe_secret: secret,
         needs_mail: settings.needs_mail(),
         lacks_payouts: settings.provider_url.is_none(),
         providers: providers

@@ -10,7 +10,7 @@ use cms::content_info::{CmsVersion, ContentInfo};
 use cms::signed_data::{
     EncapsulatedContentInfo, SignedData, SignerIdentifier, SignerInfo, SignerInfos,
 };
-use grid_config::ApplePassSettings;
+use grid_config::{ApplePassSettings, KeyRing, Reloading};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
 use ring::hmac;
 use serde_json::{Map, Value, json};
@@ -48,20 +48,27 @@ pub(super) struct ApplePass;
 #[derive(Clone, Debug)]
 pub struct PassService {
     url: String,
-    key: hmac::Key,
+    keys: KeyRing,
 }
 
 impl PassService {
     /// `url` must start with `https://`.
     #[must_use]
-    pub fn new(url: String, ticket_key: &[u8; 32]) -> Self {
-        let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
-        Self { url, key }
+    pub fn new(url: String, ticket_key: &KeyRing) -> Self {
+        Self {
+            url,
+            keys: ticket_key.clone(),
+        }
     }
 
     /// A pass's authentication token.
     fn token(&self, serial: &str) -> String {
-        let tag = hmac::sign(&self.key, format!("saved pass {serial}").as_bytes());
+        Self::token_with(self.keys.signing(), serial)
+    }
+
+    fn token_with(key: &[u8; 32], serial: &str) -> String {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, key);
+        let tag = hmac::sign(&key, format!("saved pass {serial}").as_bytes());
         URL_SAFE_NO_PAD.encode(&tag.as_ref()[..TOKEN_BYTES])
     }
 }
@@ -126,10 +133,20 @@ pub(super) struct AppleIssuer {
 }
 
 impl AppleIssuer {
-    pub(super) fn new(
+    pub(super) fn follow(
         settings: &ApplePassSettings,
         service: Option<PassService>,
-    ) -> Result<Self, String> {
+    ) -> Result<Reloading<Self>, String> {
+        let files = vec![
+            settings.key_file.clone(),
+            settings.certificate_file.clone(),
+            settings.intermediate_file.clone(),
+        ];
+        let settings = settings.clone();
+        Reloading::new(files, move || Self::new(&settings, service.clone()))
+    }
+
+    fn new(settings: &ApplePassSettings, service: Option<PassService>) -> Result<Self, String> {
         let read = |path: &std::path::PathBuf| {
             let text = std::fs::read_to_string(path);
             text.map_err(|error| format!("{}: {error}", path.display()))
@@ -175,7 +192,9 @@ impl AppleIssuer {
     pub(super) fn is_known(&self, pass_type: &str, serial: &str, token: &str) -> bool {
         let digest = |text: &str| digest(&SHA256, text.as_bytes());
         let token_matches = |service: &PassService| {
-            digest(&service.token(serial)).as_ref() == digest(token).as_ref()
+            service.keys.accepted().any(|key| {
+                digest(&PassService::token_with(key, serial)).as_ref() == digest(token).as_ref()
+            })
         };
         pass_type == self.settings.pass_type && self.service.as_ref().is_some_and(token_matches)
     }
@@ -313,7 +332,7 @@ impl TicketFormat for ApplePass {
 
     fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
         let not_configured = || RenderError("there is no account with Apple".to_owned());
-        let apple = issuer.apple.as_ref().ok_or_else(not_configured)?;
+        let apple = issuer.apple.as_ref().ok_or_else(not_configured)?.get();
         let unwritable = |error: &dyn std::fmt::Display| RenderError(error.to_string());
         let pass = apple.pass_json(ticket, issuer).to_string();
         let mut files = vec![("pass.json", pass.as_bytes())];
@@ -379,9 +398,10 @@ mod tests {
             intermediate_file: ca.clone().into(),
             push_url: "http://127.0.0.1:1".to_owned(),
         };
-        let service = PassService::new("https://tickets.example/passes".to_owned(), &[7; 32]);
+        let service =
+            PassService::new("https://tickets.example/passes".to_owned(), &[7; 32].into());
         let issuer = Issuer {
-            apple: Some(AppleIssuer::new(&settings, Some(service)).expect("certificates")),
+            apple: Some(AppleIssuer::follow(&settings, Some(service)).expect("certificates")),
             ..Issuer::default()
         };
         let pass = ApplePass

@@ -7,6 +7,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signature, Signer, SigningKey, Verifier, VerifyingKey};
+use grid_config::KeyRing;
 use uuid::Uuid;
 
 use crate::keyboards;
@@ -18,6 +19,9 @@ const SEAT_START: usize = 1 + 16 + 16;
 
 pub struct TicketSigner {
     key: SigningKey,
+    /// Verify signatures other than tickets'.
+    accepted: Vec<VerifyingKey>,
+    ticket_keys: Vec<String>,
 }
 
 impl std::fmt::Debug for TicketSigner {
@@ -30,9 +34,38 @@ impl TicketSigner {
     /// Creates a signer with the grid's secret key.
     #[must_use]
     pub fn new(key: &[u8; 32]) -> Self {
+        Self::from_ring(&KeyRing::from(*key))
+    }
+
+    #[must_use]
+    pub fn from_ring(ring: &KeyRing) -> Self {
+        let public = |key: &[u8; 32]| SigningKey::from_bytes(key).verifying_key();
         Self {
-            key: SigningKey::from_bytes(key),
+            key: SigningKey::from_bytes(ring.signing()),
+            accepted: ring.accepted().map(public).collect(),
+            ticket_keys: ring
+                .for_tickets()
+                .map(|key| URL_SAFE_NO_PAD.encode(public(key).as_bytes()))
+                .collect(),
         }
+    }
+
+    /// The public keys whose tickets are valid, in base64url.
+    #[must_use]
+    pub fn ticket_keys(&self) -> &[String] {
+        &self.ticket_keys
+    }
+
+    /// Verifies a scanned code with each of [`Self::ticket_keys`], the newest first.
+    ///
+    /// # Errors
+    /// If the text is malformed or none of them signed it.
+    pub fn verify_scanned(&self, text: &str) -> Result<VerifiedTicket, ScanError> {
+        let mut outcome = Err(ScanError::Unreadable);
+        for key in self.ticket_keys.iter().rev() {
+            outcome = outcome.or_else(|_| verify_scanned(key, text));
+        }
+        outcome
     }
 
     /// The public key, 32 bytes in base64url.
@@ -50,8 +83,11 @@ impl TicketSigner {
     /// Verifies a signature of [`Self::sign`].
     #[must_use]
     pub fn is_signed(&self, bytes: &[u8], signature: &[u8]) -> bool {
-        Signature::from_slice(signature)
-            .is_ok_and(|signature| self.key.verifying_key().verify(bytes, &signature).is_ok())
+        Signature::from_slice(signature).is_ok_and(|signature| {
+            self.accepted
+                .iter()
+                .any(|key| key.verify(bytes, &signature).is_ok())
+        })
     }
 
     #[must_use]
@@ -152,6 +188,26 @@ fn parts(bytes: &[u8]) -> Option<VerifiedTicket> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn accepting_a_withdrawn_keys_tickets_accepts_nothing_else_that_it_signed() {
+        let old = TicketSigner::new(&[7; 32]);
+        let code = old.code(Uuid::from_u128(1), Uuid::from_u128(2), "A-1-1");
+        for (state, expected) in [
+            ("accepted", (true, true)),
+            ("withdrawn accept-tickets", (true, false)),
+            ("withdrawn", (false, false)),
+        ] {
+            let ring = format!("{} {state}\n{}", "07".repeat(32), "08".repeat(32));
+            let signer = TicketSigner::from_ring(&ring.parse::<KeyRing>().expect("a ring"));
+            let is_pass_valid = signer.is_signed(b"pass", &old.sign(b"pass"));
+            assert_eq!(
+                (signer.verify_scanned(&code).is_ok(), is_pass_valid),
+                expected,
+                "{state}"
+            );
+        }
+    }
 
     #[test]
     fn a_code_is_stable_and_verifies_only_under_its_key() {

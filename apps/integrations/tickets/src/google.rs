@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use grid_config::GooglePassSettings;
+use grid_config::{GooglePassSettings, Reloading};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -58,7 +58,14 @@ struct Account {
 }
 
 impl GoogleIssuer {
-    pub(super) fn new(settings: &GooglePassSettings) -> Result<Self, String> {
+    pub(super) fn follow(settings: &GooglePassSettings) -> Result<Reloading<Self>, String> {
+        let settings = settings.clone();
+        Reloading::new(vec![settings.account_file.clone()], move || {
+            Self::new(&settings)
+        })
+    }
+
+    fn new(settings: &GooglePassSettings) -> Result<Self, String> {
         let path = &settings.account_file;
         let wrong = |why: String| format!("{}: {why}", path.display());
         let text = std::fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
@@ -164,7 +171,7 @@ impl TicketFormat for GooglePass {
 
     fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, RenderError> {
         let not_configured = || RenderError("there is no account with Google".to_owned());
-        let account = issuer.google.as_ref().ok_or_else(not_configured)?;
+        let account = issuer.google.as_ref().ok_or_else(not_configured)?.get();
         let event = &ticket.event;
         let mut object = json!({
             "id": format!("{}.{}", account.issuer, ticket.ticket_id),
@@ -220,7 +227,7 @@ mod tests {
             api_url: "http://127.0.0.1:1".to_owned(),
         };
         let issuer = Issuer {
-            google: Some(GoogleIssuer::new(&settings).expect("an account")),
+            google: Some(GoogleIssuer::follow(&settings).expect("an account")),
             ..Issuer::default()
         };
         let link = GooglePass.write(&ticket("Jazz"), &issuer).expect("written");

@@ -27,7 +27,7 @@ mod text;
 
 use std::sync::OnceLock;
 
-use grid_config::PassSettings;
+use grid_config::{PassSettings, Reloading};
 use jiff::Zoned;
 use jiff::tz::TimeZone;
 use parking_lot::{Mutex, MutexGuard};
@@ -92,8 +92,8 @@ pub struct RenderError(pub(crate) String);
 pub struct Issuer {
     time_zone: Option<TimeZone>,
     font: Option<Vec<u8>>,
-    apple: Option<AppleIssuer>,
-    google: Option<GoogleIssuer>,
+    apple: Option<Reloading<AppleIssuer>>,
+    google: Option<Reloading<GoogleIssuer>>,
     /// Created for the first PDF, because it scans all installed fonts.
     typesetter: OnceLock<Mutex<Typesetter>>,
 }
@@ -110,12 +110,16 @@ impl Issuer {
         service: Option<PassService>,
     ) -> Result<Self, String> {
         let apple = passes.apple.as_ref();
-        let apple = apple.map(|settings| AppleIssuer::new(settings, service));
+        let apple = apple.map(|settings| AppleIssuer::follow(settings, service));
         Ok(Self {
             time_zone,
             font,
             apple: apple.transpose()?,
-            google: passes.google.as_ref().map(GoogleIssuer::new).transpose()?,
+            google: passes
+                .google
+                .as_ref()
+                .map(GoogleIssuer::follow)
+                .transpose()?,
             typesetter: OnceLock::new(),
         })
     }
@@ -139,7 +143,7 @@ impl Issuer {
     /// When the account's key cannot sign.
     pub fn google_class(&self, event: &PrintedEvent) -> Result<Option<GoogleClass>, RenderError> {
         match &self.google {
-            Some(google) => google.class_for_google(event, self),
+            Some(google) => google.get().class_for_google(event, self),
             None => Ok(None),
         }
     }
@@ -147,14 +151,14 @@ impl Issuer {
     /// The settings for push notifications to Apple Wallet; `None` if passes name no web service.
     #[must_use]
     pub fn apple_push(&self) -> Option<ApplePush> {
-        self.apple.as_ref()?.push()
+        self.apple.as_ref()?.get().push()
     }
 
     /// Whether `token` is the authentication token of this pass.
     #[must_use]
     pub fn is_pass_token(&self, pass_type: &str, serial: &str, token: &str) -> bool {
         let apple = self.apple.as_ref();
-        apple.is_some_and(|apple| apple.is_known(pass_type, serial, token))
+        apple.is_some_and(|apple| apple.get().is_known(pass_type, serial, token))
     }
 
     fn typesetter(&self) -> MutexGuard<'_, Typesetter> {

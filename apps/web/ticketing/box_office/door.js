@@ -34,8 +34,8 @@ const seatName = (/** @type {string} */ label) => eventSeatName(eventId, label);
 const SCANS_AS = `spacegrid.door.${eventId}`;
 /** `untold` holds offline scans still to be synced; `seen` holds check-in times by code. @type {{untold: Scan[], seen: Record<string, string>}} */
 const kept = stored(device, SCANS_AS) ?? { untold: [], seen: {} };
-/** @type {CryptoKey | null} */
-let key = null;
+/** @type {CryptoKey[]} */
+let ticketKeys = [];
 let last = { code: "", at: 0 };
 let letIn = 0;
 /** The event, for its start time and time zone. Null if it could not be loaded, as when offline. @type {EventDescription | null} */
@@ -120,7 +120,7 @@ async function seatOf(code) {
   try {
     const bytes = bytesOf(code);
     const [signed, signature] = [bytes.slice(0, -64), bytes.slice(-64)];
-    const isSigned = key !== null && (await crypto.subtle.verify("Ed25519", key, signature, signed));
+    const isSigned = (await Promise.all(ticketKeys.map((key) => crypto.subtle.verify("Ed25519", key, signature, signed)))).includes(true);
     const event = Array.from(signed.slice(17, 33), (byte) => byte.toString(16).padStart(2, "0")).join("");
     return isSigned && event === eventId.replaceAll("-", "") ? new TextDecoder().decode(signed.slice(33)) : null;
   } catch {
@@ -316,9 +316,10 @@ async function start() {
   showCounts();
   setInterval(() => void tellLater(), TELL_PAUSE_MS);
   void learnRows(eventId);
-  const { public_key: publicKey } = await grid.get("/v1/ticket-key");
+  /** @type {{ public_key: string, accepted_keys?: string[] }} */
+  const { public_key: publicKey, accepted_keys: accepted = [publicKey] } = await grid.get("/v1/ticket-key");
   // A browser that cannot verify signatures rejects every ticket while offline.
-  key = await crypto.subtle.importKey("raw", bytesOf(publicKey), "Ed25519", false, ["verify"]).catch(() => null);
+  ticketKeys = await Promise.all(accepted.map((key) => crypto.subtle.importKey("raw", bytesOf(key), "Ed25519", false, ["verify"]))).catch(() => []);
   // Check-in still works offline, so failures here are not reported.
   const takeRules = (/** @type {SaleRules | null} */ rules) => {
     forgetLapsed(rules?.check_ins_lapsed_at);

@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use cli_shared::failure::Failure;
 use data_pump::archive::ArchiveKey;
 
-use crate::security::keys::read_ticket_key;
+use crate::security::keys::read_archive_keys;
 
 /// The key that signs ticket codes. Every grid has one.
 pub(crate) const TICKET_KEY: &str = "ticket.key";
@@ -63,8 +63,9 @@ impl RestoreKeys {
         of_folder
             .filter(|path| path.exists())
             .chain(self.ticket_key.clone())
-            .map(|path| Ok(ArchiveKey::of(&read_ticket_key(&path)?)))
-            .collect()
+            .map(|path| read_archive_keys(&path))
+            .collect::<Result<Vec<_>, _>>()
+            .map(|keys| keys.concat())
     }
 }
 

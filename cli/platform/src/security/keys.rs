@@ -6,12 +6,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cli_shared::api::Signer;
-use cli_shared::data_dir::{DataDir, SECRET_BYTES, parse_secret};
+use cli_shared::data_dir::{DataDir, SECRET_BYTES};
 use cli_shared::failure::Failure;
 use cli_shared::private_file;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::{AuditKey, AuditPublicKey};
 use gateway::{IdentityKey, IdentityPublicKey, TokenSpec};
+use grid_config::{KeyRing, PumpSettings};
 use jiff::Timestamp;
 
 use crate::security::certs::Certificates;
@@ -27,8 +28,8 @@ pub(crate) trait Keys {
     /// The secret for ticket codes, generated on first use.
     fn ticket_key(&self) -> anyhow::Result<[u8; SECRET_BYTES]>;
     fn ticket_key_path(&self) -> PathBuf;
-    /// The key that decrypts the log archive in the database, if the ticket key exists.
-    fn archive_key(&self) -> Result<Option<ArchiveKey>, Failure>;
+    /// The keys that decrypt the log archive in the database, if the ticket key exists.
+    fn archive_keys(&self) -> Result<Vec<ArchiveKey>, Failure>;
     /// The key that signs the grid's own tokens, generated on first use.
     fn identity_key(&self) -> anyhow::Result<IdentityKey>;
     /// The identity key, if it exists.
@@ -53,14 +54,17 @@ impl Keys for DataDir {
         self.path().join(TICKET_KEY)
     }
 
-    fn archive_key(&self) -> Result<Option<ArchiveKey>, Failure> {
+    fn archive_keys(&self) -> Result<Vec<ArchiveKey>, Failure> {
         let path = self.ticket_key_path();
-        let key = path.exists().then(|| read_ticket_key(&path)).transpose()?;
-        Ok(key.map(|key| ArchiveKey::of(&key)))
+        match path.exists() {
+            true => read_archive_keys(&path),
+            false => Ok(Vec::new()),
+        }
     }
 
     fn identity_key(&self) -> anyhow::Result<IdentityKey> {
-        let key = IdentityKey::from_seed(&self.secret(IDENTITY_KEY)?);
+        self.secret(IDENTITY_KEY)?;
+        let key = IdentityKey::from_ring(&parse_key_ring(&self.identity_key_path(), "identity")?);
         let path = self.identity_public_key_path();
         publish(self, &path, &key.public().to_string())?;
         Ok(key)
@@ -141,11 +145,7 @@ pub(crate) fn now_s() -> u64 {
 /// Reads the key that signs the grid's own tokens from a file.
 pub fn read_identity_key(path: &Path) -> anyhow::Result<IdentityKey> {
     private_file::warn_if_world_accessible(path);
-    let unusable = |why: &str| Failure::Usage(format!("{}: {why}", path.display()));
-    let text = fs::read_to_string(path).map_err(|error| unusable(&error.to_string()))?;
-    let seed = parse_secret(text.trim())
-        .ok_or_else(|| unusable("an identity key has 64 hexadecimal digits"))?;
-    Ok(IdentityKey::from_seed(&seed))
+    Ok(IdentityKey::from_ring(&parse_key_ring(path, "identity")?))
 }
 
 /// Reads the public key that verifies the grid's own tokens from a file.
@@ -156,17 +156,43 @@ pub(crate) fn read_identity_public_key(path: &Path) -> anyhow::Result<IdentityPu
         .map_err(|error: gateway::IdentityPublicKeyError| unusable(error.to_string()).into())
 }
 
-/// Reads the secret for ticket codes from a file.
-pub(crate) fn read_ticket_key(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> {
+/// `name` is `ticket` or `identity`.
+fn parse_key_ring(path: &Path, name: &str) -> Result<KeyRing, Failure> {
+    let text = fs::read_to_string(path).map_err(|error| error.to_string());
+    text.and_then(|text| text.parse::<KeyRing>())
+        .map_err(|why| Failure::Usage(format!("{} holds no {name} key: {why}", path.display())))
+}
+
+/// Reads all ticket keys in a file.
+pub(crate) fn read_key_ring(path: &Path) -> Result<KeyRing, Failure> {
     private_file::warn_if_world_accessible(path);
-    let text = fs::read_to_string(path).ok();
-    text.and_then(|text| parse_secret(text.trim()))
-        .ok_or_else(|| {
-            let path = path.display();
-            Failure::Usage(format!(
-                "{path} holds no ticket key (64 hexadecimal digits)"
-            ))
-        })
+    parse_key_ring(path, "ticket")
+}
+
+/// Reads the ticket key that signs.
+pub(crate) fn read_ticket_key(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> {
+    Ok(*read_key_ring(path)?.signing())
+}
+
+/// Reads a server's ticket keys. Those from before `--new-keys` count as withdrawn.
+pub(crate) fn read_server_keys(path: &Path, settings: &PumpSettings) -> Result<KeyRing, Failure> {
+    let mut ring = read_key_ring(path)?;
+    for file in &settings.earlier_ticket_key_files {
+        match read_key_ring(file) {
+            Ok(earlier) => ring.add_withdrawn(&earlier),
+            Err(error) => {
+                tracing::warn!(%error, "authenticator apps that were set up under this key will not work")
+            }
+        }
+    }
+    Ok(ring)
+}
+
+/// Derives an archive key from each ticket key in a file. The signing key comes last, because a restore encrypts with the last.
+pub(crate) fn read_archive_keys(path: &Path) -> Result<Vec<ArchiveKey>, Failure> {
+    let ring = read_key_ring(path)?;
+    let others = ring.all().filter(|key| *key != ring.signing());
+    Ok(others.chain([ring.signing()]).map(ArchiveKey::of).collect())
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use cli_shared::data_dir::SECRET_BYTES;
-use grid_config::Settings;
+use grid_config::{Settings, SharedSecret};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -68,8 +68,9 @@ pub(crate) enum Purpose {
 
 #[derive(Debug)]
 pub(crate) struct Setup {
-    /// Without certificates.
-    digests: SetupStatus,
+    /// The settings of payments, mail, webhooks and services. Their files are hashed for each status, since they are reloaded.
+    sections: [Value; 4],
+    digest_key: SharedSecret,
     files: Vec<(Purpose, PathBuf)>,
     read: Mutex<Option<(Instant, Vec<CertificateExpiry>)>>,
 }
@@ -81,14 +82,12 @@ impl Setup {
         app_settings: &Value,
         ticket_key: &[u8; SECRET_BYTES],
     ) -> Self {
-        let digest = |name: &str, section: Result<Value, serde_json::Error>| {
+        let section = |name: &str, section: Result<Value, serde_json::Error>| {
             let mut section = section.unwrap_or_default();
             if let Some(of_apps) = app_settings.get(name) {
                 section = Value::Array(vec![section, of_apps.clone()]);
             }
-            hash_files(&mut section);
-            let hash = blake3::keyed_hash(ticket_key, section.to_string().as_bytes());
-            hash.to_hex()[..16].to_owned()
+            section
         };
         let gateway = &settings.gateway;
         let apple = gateway.passes.apple.as_ref();
@@ -107,13 +106,13 @@ impl Setup {
         ];
         let files = files.into_iter();
         Self {
-            digests: SetupStatus {
-                payments: digest("payments", serde_json::to_value(&settings.payments)),
-                mail: digest("mail", serde_json::to_value(&settings.mail)),
-                signals: digest("signals", serde_json::to_value(&settings.signals)),
-                services: digest("services", serde_json::to_value(&settings.services)),
-                certificates: Vec::new(),
-            },
+            sections: [
+                section("payments", serde_json::to_value(&settings.payments)),
+                section("mail", serde_json::to_value(&settings.mail)),
+                section("signals", serde_json::to_value(&settings.signals)),
+                section("services", serde_json::to_value(&settings.services)),
+            ],
+            digest_key: SharedSecret::new(*ticket_key),
             files: files
                 .filter_map(|(purpose, file)| Some((purpose, file?)))
                 .collect(),
@@ -123,9 +122,17 @@ impl Setup {
 
     /// The current status. The certificates' data is cached for [`CERTIFICATES_PAUSE`].
     pub(crate) fn status(&self) -> SetupStatus {
+        let [payments, mail, signals, services] = self.sections.clone().map(|mut section| {
+            hash_files(&mut section);
+            let hash = blake3::keyed_hash(self.digest_key.reveal(), section.to_string().as_bytes());
+            hash.to_hex()[..16].to_owned()
+        });
         SetupStatus {
+            payments,
+            mail,
+            signals,
+            services,
             certificates: self.certificates(),
-            ..self.digests.clone()
         }
     }
 

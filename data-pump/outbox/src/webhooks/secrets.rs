@@ -2,35 +2,52 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use grid_config::KeyRing;
 use ring::hmac;
 use uuid::Uuid;
 
 /// Derives each receiver's secret from the grid's ticket key on demand, so none is stored in the state or the log.
 #[derive(Clone, Debug)]
-pub struct Secrets(hmac::Key);
+pub struct Secrets(KeyRing);
 
 impl Secrets {
     #[must_use]
     pub fn new(ticket_key: &[u8; 32]) -> Self {
-        let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
-        let seed = hmac::sign(&key, b"spacegrid signals");
-        Self(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref()))
+        Self(KeyRing::from(*ticket_key))
+    }
+
+    #[must_use]
+    pub fn from_ring(ticket_key: &KeyRing) -> Self {
+        Self(ticket_key.clone())
     }
 
     /// A receiver's secret in the format of webhook libraries: `whsec_…`. Only managers and that receiver may see it.
     #[must_use]
     pub fn of(&self, receiver: Uuid) -> String {
-        format!("whsec_{}", STANDARD.encode(self.secret(receiver)))
+        format!(
+            "whsec_{}",
+            STANDARD.encode(Self::secret(self.0.signing(), receiver))
+        )
     }
 
-    /// Signs one delivery attempt.
+    /// Signs one delivery attempt with each accepted key, so that receivers can change their secret at any time of a rotation.
     pub(super) fn sign(&self, receiver: Uuid, (id, at_s): (Uuid, u64), body: &str) -> String {
         let signed = format!("{id}.{at_s}.{body}");
-        signature(self.secret(receiver).as_ref(), &signed)
+        let signatures: Vec<String> = self
+            .0
+            .accepted()
+            .map(|key| signature(Self::secret(key, receiver).as_ref(), &signed))
+            .collect();
+        signatures.join(" ")
     }
 
-    fn secret(&self, receiver: Uuid) -> hmac::Tag {
-        hmac::sign(&self.0, receiver.as_bytes())
+    fn secret(ticket_key: &[u8; 32], receiver: Uuid) -> hmac::Tag {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
+        let seed = hmac::sign(&key, b"spacegrid signals");
+        hmac::sign(
+            &hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref()),
+            receiver.as_bytes(),
+        )
     }
 }
 

@@ -8,7 +8,7 @@
 
 use axum::body::Bytes;
 use axum::http::{Request, StatusCode, Uri, header};
-use grid_config::IdentitySettings;
+use grid_config::{IdentitySettings, Reloading};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OnceCell, Semaphore};
 
@@ -67,7 +67,7 @@ struct TokenRejection {
 
 pub(crate) struct ConfidentialClient {
     id: String,
-    secret: String,
+    secret: Reloading<String>,
     scope: String,
     provider: ProviderClient,
     discovery: Uri,
@@ -89,17 +89,14 @@ impl ConfidentialClient {
             return Ok(None);
         };
         let unusable = |why: String| KeysError::LoginSecret(format!("{}: {why}", path.display()));
-        let secret = std::fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
-        if secret.trim().is_empty() {
-            return Err(unusable("the file contains no secret".to_owned()));
-        }
+        let secret = Reloading::secret(path).map_err(|error| unusable(error.to_string()))?;
         let address = settings.login_url.as_ref().or(settings.issuer.as_ref());
         let address = address.map_or("", |address| address.trim_end_matches('/'));
         let (provider, discovery) = ProviderClient::new(&format!("{address}{DISCOVERY_PATH}"))
             .map_err(|error| unusable(format!("the request to {address} failed: {error}")))?;
         Ok(Some(Self {
             id: id.clone(),
-            secret: secret.trim().to_owned(),
+            secret,
             scope: settings.login_scope.clone(),
             provider,
             discovery,
@@ -160,7 +157,7 @@ impl ConfidentialClient {
     fn form(&self, grant: &Grant) -> Bytes {
         let mut form = form_urlencoded::Serializer::new(String::new());
         form.append_pair("client_id", &self.id)
-            .append_pair("client_secret", &self.secret);
+            .append_pair("client_secret", &self.secret.get());
         match grant {
             Grant::AuthorizationCode {
                 code,

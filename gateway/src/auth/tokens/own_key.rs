@@ -4,6 +4,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
+use grid_config::KeyRing;
 use serde::Serialize;
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
@@ -17,6 +18,7 @@ pub(crate) const OWN_AUDIENCE: &str = "spacegrid";
 #[derive(Clone)]
 pub struct IdentityKey {
     key: Box<SigningKey>,
+    also_accepted: Vec<VerifyingKey>,
 }
 
 impl std::fmt::Debug for IdentityKey {
@@ -29,6 +31,8 @@ impl std::fmt::Debug for IdentityKey {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IdentityPublicKey {
     key: Box<VerifyingKey>,
+    /// The other keys of a rotation. In the text, each has a line after the signing key.
+    also_accepted: Vec<VerifyingKey>,
 }
 
 /// The text is not a public key. Use `identity.pub` from the data directory of `grid up`.
@@ -38,7 +42,11 @@ pub struct IdentityPublicKeyError;
 
 impl std::fmt::Display for IdentityPublicKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&URL_SAFE_NO_PAD.encode(self.key.as_bytes()))
+        f.write_str(&URL_SAFE_NO_PAD.encode(self.key.as_bytes()))?;
+        for key in &self.also_accepted {
+            write!(f, "\n{}", URL_SAFE_NO_PAD.encode(key.as_bytes()))?;
+        }
+        Ok(())
     }
 }
 
@@ -46,15 +54,29 @@ impl std::str::FromStr for IdentityPublicKey {
     type Err = IdentityPublicKeyError;
 
     fn from_str(text: &str) -> Result<Self, IdentityPublicKeyError> {
-        let bytes = URL_SAFE_NO_PAD.decode(text.trim()).ok();
-        let bytes = bytes.and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
-        let key = bytes.and_then(|bytes| VerifyingKey::from_bytes(&bytes).ok());
-        key.map(|key| Self { key: Box::new(key) })
-            .ok_or(IdentityPublicKeyError)
+        let mut keys = text.split_whitespace().map(|line| {
+            let bytes = URL_SAFE_NO_PAD.decode(line).ok()?;
+            VerifyingKey::from_bytes(&<[u8; 32]>::try_from(bytes).ok()?).ok()
+        });
+        let key = Box::new(keys.next().flatten().ok_or(IdentityPublicKeyError)?);
+        let also_accepted = keys
+            .collect::<Option<Vec<_>>>()
+            .ok_or(IdentityPublicKeyError)?;
+        Ok(Self { key, also_accepted })
     }
 }
 
 impl IdentityPublicKey {
+    /// Each accepted key by itself, beginning with the one that signs.
+    pub fn accepted(&self) -> Vec<Self> {
+        let keys = std::iter::once(&*self.key).chain(&self.also_accepted);
+        keys.map(|key| Self {
+            key: Box::new(*key),
+            also_accepted: Vec::new(),
+        })
+        .collect()
+    }
+
     /// The key ID (`kid`) in tokens, which distinguishes the keys of different grids.
     pub fn id(&self) -> String {
         format!("grid-{:016x}", xxh3_64(self.key.as_bytes()))
@@ -98,6 +120,19 @@ impl IdentityKey {
     pub fn from_seed(seed: &[u8; 32]) -> Self {
         Self {
             key: Box::new(SigningKey::from_bytes(seed)),
+            also_accepted: Vec::new(),
+        }
+    }
+
+    /// Creates the key that signs. Its public half also verifies the tokens of the ring's other accepted keys.
+    #[must_use]
+    pub fn from_ring(ring: &KeyRing) -> Self {
+        let others = ring.accepted().filter(|seed| *seed != ring.signing());
+        Self {
+            also_accepted: others
+                .map(|seed| SigningKey::from_bytes(seed).verifying_key())
+                .collect(),
+            ..Self::from_seed(ring.signing())
         }
     }
 
@@ -106,6 +141,7 @@ impl IdentityKey {
     pub fn public(&self) -> IdentityPublicKey {
         IdentityPublicKey {
             key: Box::new(self.key.verifying_key()),
+            also_accepted: self.also_accepted.clone(),
         }
     }
 

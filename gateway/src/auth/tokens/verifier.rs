@@ -220,6 +220,11 @@ impl Verifier {
         let own = grid_key
             .into_iter()
             .chain(restricted)
+            .flat_map(|(key, restricted)| {
+                key.accepted()
+                    .into_iter()
+                    .zip(std::iter::repeat(restricted))
+            })
             .filter_map(|(own, restricted)| {
                 Some(OwnIssuer {
                     key_id: own.id(),

@@ -115,7 +115,7 @@ fn may_read_metrics(shared: &Shared, headers: &HeaderMap) -> bool {
     shared.identity.is_trusted()
         || scraper
             .zip(token)
-            .is_some_and(|(own, text)| own.matches(text))
+            .is_some_and(|(own, text)| own.get().iter().any(|own| own.matches(text)))
         || admin.is_some_and(|admin| admin.authenticate(token).is_ok())
 }
 

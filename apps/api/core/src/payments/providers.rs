@@ -12,7 +12,7 @@ use uuid::Uuid;
 #[derive(Debug, Default)]
 pub struct PaymentSetup {
     /// The signing secret of Stripe's webhooks. Without it they are rejected.
-    pub stripe_secret: Option<String>,
+    pub stripe_secret: Option<grid_config::Reloading<String>>,
     /// Whether buyers must have given a mail address, since a receipt goes there.
     pub needs_mail: bool,
     /// Whether providers are configured, and none of them can pay money out of wallets.

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use app_rules::UserId;
 use app_rules::accounts::person::{Addressee, Mail, MailKind, MailOutcome, Subscription};
 use futures_util::future::BoxFuture;
-use grid_config::MailSettings;
+use grid_config::{MailSettings, Reloading};
 use lettre::address::Envelope;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Attachment, Mailbox, MultiPart, SinglePart};
@@ -84,7 +84,7 @@ pub enum MailError {
 #[derive(Clone)]
 pub struct Mailer {
     /// `None` if no mail server is configured.
-    server: Option<AsyncSmtpTransport<Tokio1Executor>>,
+    server: Option<Reloading<AsyncSmtpTransport<Tokio1Executor>>>,
     /// The server's host, with the port if its URL has one.
     host: String,
     from: Mailbox,
@@ -106,6 +106,26 @@ impl std::fmt::Debug for Mailer {
     }
 }
 
+fn transport(
+    url: &str,
+    settings: &MailSettings,
+) -> Result<AsyncSmtpTransport<Tokio1Executor>, MailError> {
+    let server = AsyncSmtpTransport::<Tokio1Executor>::from_url(url);
+    let mut server = server.map_err(|error| MailError::Server(error.to_string()))?;
+    if let (Some(user), Some(file)) = (&settings.user, &settings.password_file) {
+        let password = std::fs::read_to_string(file).map_err(MailError::Password)?;
+        if password.is_empty() {
+            return Err(MailError::Password(std::io::Error::other(
+                "the file is empty",
+            )));
+        }
+        let password = password.trim_end_matches(['\r', '\n']).to_owned();
+        server = server.credentials(Credentials::new(user.clone(), password));
+    }
+    let pool = PoolConfig::new().max_size(CONNECTIONS_MAX);
+    Ok(server.timeout(Some(SMTP_TIMEOUT)).pool_config(pool).build())
+}
+
 impl Mailer {
     /// Creates a mailer. `own_pages` is the base URL of links, unless the settings have a `pages_url`.
     pub fn new(
@@ -116,15 +136,9 @@ impl Mailer {
         let server = match &settings.server_url {
             None => None,
             Some(url) => {
-                let server = AsyncSmtpTransport::<Tokio1Executor>::from_url(url);
-                let mut server = server.map_err(|error| MailError::Server(error.to_string()))?;
-                if let (Some(user), Some(file)) = (&settings.user, &settings.password_file) {
-                    let password = std::fs::read_to_string(file).map_err(MailError::Password)?;
-                    let password = password.trim_end_matches(['\r', '\n']).to_owned();
-                    server = server.credentials(Credentials::new(user.clone(), password));
-                }
-                let pool = PoolConfig::new().max_size(CONNECTIONS_MAX);
-                Some(server.timeout(Some(SMTP_TIMEOUT)).pool_config(pool).build())
+                let files = settings.password_file.iter().cloned().collect();
+                let (url, settings) = (url.clone(), settings.clone());
+                Some(Reloading::new(files, move || transport(&url, &settings))?)
             }
         };
         let from = settings.from.parse();
@@ -208,7 +222,7 @@ impl Mailer {
                 let host = self.host.trim_end_matches(|c: char| c.is_ascii_digit());
                 let _ = resolver::resolve(host.strip_suffix(':').unwrap_or(&self.host), 0).await;
             }
-            server.send(message).await
+            server.get().send(message).await
         });
         let (attempt, is_server_error) = match sending.await {
             Err(_) => (Attempt::Failed(timeout_error()), true),
@@ -264,6 +278,7 @@ impl Mailer {
             return;
         };
         let began = Instant::now();
+        let server = server.get();
         let failure = match tokio::time::timeout(self.timeout, server.test_connection()).await {
             Err(_) => Some(timeout_error()),
             Ok(Ok(_)) => None,

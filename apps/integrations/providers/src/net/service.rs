@@ -81,12 +81,14 @@ pub(crate) type ErrorExtractor = fn(&Value) -> Option<&str>;
 /// Whether a request's result is still needed.
 pub(crate) type IsWanted = Arc<dyn Fn() -> bool + Send + Sync>;
 
+type Authorization = Arc<dyn Fn() -> String + Send + Sync>;
+
 /// One outside service. Requests go only to its own URL: redirects are not followed, and no proxy is used.
 #[derive(Clone)]
 pub(crate) struct Service {
     url: String,
     /// The `Authorization` header, if the service needs one.
-    authorization: Option<String>,
+    authorization: Option<Authorization>,
     reason: ErrorExtractor,
     client: BoundedClient,
     /// The rate limit, shared by all clones.
@@ -117,13 +119,23 @@ impl Service {
         };
         Ok(Self {
             url: url.trim_end_matches('/').to_owned(),
-            authorization,
+            authorization: authorization
+                .map(|fixed| Arc::new(move || fixed.clone()) as Authorization),
             reason,
             client: BoundedClient::new(url, None, limits)?,
             budget: None,
             urgency: Urgency::Open,
             is_wanted: None,
         })
+    }
+
+    /// Computes the `Authorization` header for each request, because its key can be rotated.
+    pub(crate) fn with_authorization(
+        mut self,
+        current: impl Fn() -> String + Send + Sync + 'static,
+    ) -> Self {
+        self.authorization = Some(Arc::new(current));
+        self
     }
 
     pub(crate) fn with_limits(mut self, limits: Limits) -> Self {
@@ -154,7 +166,7 @@ impl Service {
 
     fn authorised(&self, request: Builder) -> Builder {
         match &self.authorization {
-            Some(authorization) => request.header(header::AUTHORIZATION, authorization),
+            Some(authorization) => request.header(header::AUTHORIZATION, authorization()),
             None => request,
         }
     }

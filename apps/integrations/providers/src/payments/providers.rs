@@ -319,13 +319,11 @@ pub struct Providers {
     pub(crate) return_url: String,
 }
 
-fn key(path: &Path) -> Result<String, ProviderError> {
-    let read = std::fs::read_to_string(path);
-    let text = read.map_err(|error| ProviderError::Key {
+fn key(path: &Path) -> Result<grid_config::Reloading<String>, ProviderError> {
+    grid_config::Reloading::secret(path).map_err(|error| ProviderError::Key {
         path: path.to_owned(),
         error,
-    })?;
-    Ok(text.trim().to_owned())
+    })
 }
 
 fn currencies(codes: &[String]) -> Result<Vec<Currency>, ProviderError> {
@@ -342,7 +340,7 @@ impl Providers {
         let mut all = Vec::new();
         if let Some(settings) = &settings.stripe {
             let key = key(&settings.secret_key_file)?;
-            let stripe = Stripe::new(&settings.api_url, &key, &settings.ways);
+            let stripe = Stripe::new(&settings.api_url, key, &settings.ways);
             let stripe = Provider::Stripe(stripe.map_err(ProviderError::NoRootCertificates)?);
             let entry =
                 ConfiguredProvider::new("stripe", currencies(&settings.currencies)?, stripe);
@@ -351,7 +349,7 @@ impl Providers {
         if let Some(settings) = &settings.yookassa {
             let secret = key(&settings.secret_key_file)?;
             let yookassa =
-                YooKassa::new(settings, &secret).map_err(ProviderError::NoRootCertificates)?;
+                YooKassa::new(settings, secret).map_err(ProviderError::NoRootCertificates)?;
             let yookassa = Provider::YooKassa(yookassa);
             let entry =
                 ConfiguredProvider::new("yookassa", currencies(&settings.currencies)?, yookassa);

@@ -41,7 +41,7 @@ pub(super) async fn run(build: Build, context: &Context, args: VerifyArgs) -> an
     let mut options = VerifyOptions {
         partition: args.partition,
         keys: args.key.keys(context)?,
-        archive_keys: context.data_dir.archive_key()?.into_iter().collect(),
+        archive_keys: context.data_dir.archive_keys()?,
         ..VerifyOptions::default()
     };
     for named in &args.since_root {

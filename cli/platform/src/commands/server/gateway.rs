@@ -12,12 +12,11 @@ use std::time::Duration;
 use clap::Args;
 use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
-use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use data_pump::pump::StatsReporter;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{ConnectError, ConnectOptions, GridConnection, KeyOperation, RoutingClient};
-use grid_config::{IdentityMode, Settings, is_gateway_url};
+use grid_config::{IdentityMode, KeyRing, Settings, is_gateway_url};
 use processing_unit::Platform;
 use serde_json::json;
 use uuid::Uuid;
@@ -34,7 +33,7 @@ use crate::process::container;
 use crate::process::open_files;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
-use crate::security::keys::{Keys as _, read_identity_public_key, read_ticket_key};
+use crate::security::keys::{Keys as _, read_identity_public_key, read_server_keys};
 use crate::telemetry::{ProcessGauges, Telemetry};
 
 /// How long to wait for the nodes, which `grid up` starts at the same time.
@@ -130,7 +129,8 @@ async fn run_until_end(
     apply_flags(&args, &mut settings);
     let data_dir = &context.data_dir;
     let default_key = data_dir.ticket_key_path();
-    let ticket_key = read_ticket_key(args.ticket_key.as_ref().unwrap_or(&default_key))?;
+    let key_file = args.ticket_key.as_ref().unwrap_or(&default_key);
+    let ticket_key = read_server_keys(key_file, &settings.pump)?;
     share_secret(&mut settings, &ticket_key);
     let (mode, keys) = mode(context, &args, &settings, &ticket_key)?;
     let directory = args
@@ -259,7 +259,7 @@ fn mode(
     context: &Context,
     args: &GatewayArgs,
     settings: &Settings,
-    ticket_key: &[u8; SECRET_BYTES],
+    ticket_key: &KeyRing,
 ) -> anyhow::Result<(Mode, SharedKeys)> {
     if settings.gateway.identity.mode == IdentityMode::Trusted {
         let keys = SharedKeys::new(ticket_key, None, KeyOperation::Compare);

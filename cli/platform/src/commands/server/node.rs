@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use cli_shared::admin_token::{self, AdminToken};
 use cli_shared::context::Context;
-use cli_shared::data_dir::{DataDir, SECRET_BYTES};
+use cli_shared::data_dir::DataDir;
 use cli_shared::failure::Failure;
 use cli_shared::membership;
 use data_pump::archive::ArchiveKey;
@@ -14,7 +14,7 @@ use data_pump::audit::AuditKey;
 use data_pump::pump::spool_files;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{GridClient, GridNode, KeyOperation, NodeOptions, NodeRecord, StartError};
-use grid_config::{IdentityMode, PumpSettings, Settings};
+use grid_config::{IdentityMode, KeyRing, PumpSettings, Settings};
 use processing_unit::Platform;
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
@@ -40,7 +40,7 @@ use crate::process::open_files;
 use crate::recovery::offsite::schedule::Schedule;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
-use crate::security::keys::{read_identity_key, read_ticket_key};
+use crate::security::keys::{read_identity_key, read_server_keys};
 use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway};
 use crate::status::ignored_settings::{IgnoredSettings, SettingsContext};
 use crate::status::placement::Placement;
@@ -99,14 +99,14 @@ async fn run_until_end(
     grid::align_timers(Duration::from_millis(
         settings.cluster.heartbeat_interval_ms,
     ));
-    let ticket_key = read_ticket_key(&args.ticket_key)?;
+    let ticket_key = read_server_keys(&args.ticket_key, &settings.pump)?;
     share_secret(&mut settings, &ticket_key);
     let audit_key = audit_key(&args, &settings.pump)?;
-    let pump_keys = (ArchiveKey::of(&ticket_key), audit_key);
+    let pump_keys = (ArchiveKey::of(ticket_key.signing()), audit_key);
     let database_url = node_database::address(&args, started.is_some())?;
     let (mode, keys) = mode(&args, &settings, &ticket_key)?;
     let schedule = node_backups::schedule(&args, &settings)?;
-    let setup = Setup::new(&settings, &app_settings, &ticket_key);
+    let setup = Setup::new(&settings, &app_settings, ticket_key.first());
     let _lock = lock(&args.node_dir, "node").await?;
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
@@ -129,7 +129,7 @@ async fn run_until_end(
             &args,
             &settings,
             topology,
-            ticket_key,
+            ticket_key.clone(),
             mode,
         )
         .await?;
@@ -186,7 +186,7 @@ async fn start_gateway(
     args: &NodeArgs,
     settings: &Settings,
     topology: Topology,
-    ticket_key: [u8; SECRET_BYTES],
+    ticket_key: KeyRing,
     mode: Mode,
 ) -> anyhow::Result<Gateway> {
     let gateway = Gateway::start(GatewayOptions {
@@ -289,12 +289,17 @@ fn prepare_pump(
 ) -> NodePump {
     let store: grid::StoreSpoolFile = spool_files::store;
     client.accept_spool_files((!args.no_database).then_some(store));
+    // The ring's other keys decrypt what was archived under them.
+    let mut pump_settings = settings.pump.clone();
+    pump_settings
+        .earlier_ticket_key_files
+        .push(args.ticket_key.clone());
     NodePump {
         apps,
         exporter: start_exporter(apps, &client, &settings.export, !args.no_database),
         client,
         grid_id: args.grid_id,
-        settings: settings.pump.clone(),
+        settings: pump_settings,
         archive_key,
         audit_key,
         objectives: settings.gateway.objectives.clone(),
@@ -386,7 +391,7 @@ fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, Value, IgnoredSe
 fn mode(
     args: &NodeArgs,
     settings: &Settings,
-    ticket_key: &[u8; SECRET_BYTES],
+    ticket_key: &KeyRing,
 ) -> anyhow::Result<(Mode, SharedKeys)> {
     let own_key = args.identity_key.as_deref().map(read_identity_key);
     let own_key = match (own_key, settings.gateway.identity.mode) {

@@ -4,7 +4,7 @@
 //! or in the environment.
 
 use cli_shared::failure::Failure;
-use data_pump::database::DATABASE_URL_VARIABLE;
+use data_pump::database::{DATABASE_URL_VARIABLE, follow_url_file};
 
 use super::node_args::NodeArgs;
 
@@ -12,13 +12,13 @@ use super::node_args::NodeArgs;
 /// `joins` a running grid gets the URL from that grid, unless the command line gives one.
 pub(crate) fn address(args: &NodeArgs, joins: bool) -> Result<Option<String>, Failure> {
     if let Some(path) = &args.database_url_file {
-        let text = std::fs::read_to_string(path).map_err(|error| {
+        let url = follow_url_file(path).map_err(|error| {
             let path = path.display();
             Failure::Usage(format!(
                 "--database-url-file: {path} cannot be read ({error}); it must contain the database URL"
             ))
         })?;
-        return Ok(Some(text.trim().to_owned()));
+        return Ok(Some(url));
     }
     let ignores_environment = joins || args.supervised || args.no_database;
     if ignores_environment || args.database_url.is_some() {

@@ -1,10 +1,9 @@
 //! Runs a node's outbox jobs, and reports their progress to the gateway, the node's status and the metrics.
 
 use anyhow::Context as _;
-use cli_shared::data_dir::SECRET_BYTES;
 use gateway::{Gateway, JobProgress, JobProgressSource};
 use grid::GridClient;
-use grid_config::Settings;
+use grid_config::{KeyRing, Settings};
 use outbox::webhooks::{Secrets, WebhookSender};
 use outbox::{Outbox, Progress};
 use processing_unit::{Platform, UnitKind};
@@ -20,12 +19,12 @@ pub(crate) fn start(
     kind: &'static dyn UnitKind,
     extension: &dyn ServerExtension,
     settings: &Settings,
-    ticket_key: &[u8; SECRET_BYTES],
+    ticket_key: &KeyRing,
     gateway: &Gateway,
     client: GridClient<Platform>,
 ) -> anyhow::Result<(DropGuard, NodeGauges)> {
-    let runner = extension.job_runner(gateway, settings, ticket_key)?;
-    let webhooks = WebhookSender::new(&settings.signals, Secrets::new(ticket_key))
+    let runner = extension.job_runner(gateway, settings, ticket_key.first())?;
+    let webhooks = WebhookSender::new(&settings.signals, Secrets::from_ring(ticket_key))
         .with_services(&settings.services);
     let (service_names, job_kinds) = (runner.service_names(), runner.job_kinds());
     let outbox = Outbox::new(kind, runner, Some(webhooks));

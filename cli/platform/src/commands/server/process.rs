@@ -153,9 +153,9 @@ pub(crate) async fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
 
 /// Lets nodes authenticate gateways without certificates by the ticket key, which both have. Mode `trusted` needs no secret,
 /// because every local user already has full access.
-pub(crate) fn share_secret(settings: &mut Settings, ticket_key: &[u8; 32]) {
+pub(crate) fn share_secret(settings: &mut Settings, ticket_key: &grid_config::KeyRing) {
     if settings.gateway.identity.mode == IdentityMode::Token {
-        settings.node.gateway_secret = Some(SharedSecret::new(*ticket_key));
+        settings.node.gateway_secret = Some(SharedSecret::from_ring(ticket_key));
     }
 }
 

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use gateway::{Gateway, IdentityPublicKey};
-use grid::{GridClient, KeyId, KeyOperation, KeyVerdict, RoutingClient};
+use grid::{GridClient, GridError, KeyId, KeyOperation, KeyVerdict, RoutingClient};
+use grid_config::KeyRing;
 use processing_unit::Platform;
 
 /// The timeout of one key check.
@@ -17,11 +18,13 @@ const VERDICT_PAUSE: Duration = Duration::from_secs(1);
 /// The retry interval while the grid's feature level is too old to store key IDs.
 const UPGRADE_PAUSE: Duration = Duration::from_secs(60);
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct SharedKey {
     /// The name under which the grid stores the key's ID.
     name: &'static str,
     id: KeyId,
+    /// The other keys of the ring. If the grid has stored one of them, this is a rotation and no mistake.
+    others: Vec<KeyId>,
     /// Advice for the operator on a mismatch.
     remedy: &'static str,
 }
@@ -37,7 +40,8 @@ pub(crate) fn ticket_key_id(key: &[u8; SECRET_BYTES]) -> KeyId {
 }
 
 pub(crate) fn identity_key_id(key: &IdentityPublicKey) -> KeyId {
-    let public = key.to_string();
+    let text = key.to_string();
+    let public = text.lines().next().unwrap_or_default();
     id("spacegrid 2026-12 id of an identity key", public.as_bytes())
 }
 
@@ -51,26 +55,57 @@ fn id(context: &str, key: &[u8]) -> KeyId {
 impl SharedKeys {
     /// `order` decides whether the grid records, replaces or only compares the keys' IDs.
     pub(crate) fn new(
-        ticket_key: &[u8; SECRET_BYTES],
+        ticket_key: &KeyRing,
         identity_key: Option<&IdentityPublicKey>,
         order: KeyOperation,
     ) -> Self {
         let tickets = SharedKey {
             name: "ticket",
-            id: ticket_key_id(ticket_key),
+            id: ticket_key_id(ticket_key.first()),
+            others: Vec::new(),
             remedy: "copy ticket.key from a machine that has the right one, or from a backup",
         };
+        // Detects a file from before a rotation.
+        let others = ticket_key.all().filter(|key| *key != ticket_key.signing());
+        let signer = SharedKey {
+            name: "signing ticket",
+            id: ticket_key_id(ticket_key.signing()),
+            others: others.map(ticket_key_id).collect(),
+            remedy: "copy the current ticket.key from another machine",
+        };
         let identity = identity_key.map(|key| SharedKey {
-        name: "identity",
-        id: identity_key_id(key),
-        remedy: "copy identity.key (for a gateway identity.pub) from a machine that has the right one",
-    });
-        let keys = [tickets].into_iter().chain(identity).collect();
+            name: "identity",
+            id: identity_key_id(key),
+            others: key.accepted().iter().skip(1).map(identity_key_id).collect(),
+            remedy: "copy identity.key (for a gateway identity.pub) from a machine that has the right one",
+        });
+        let keys = [tickets, signer].into_iter().chain(identity).collect();
         Self { keys, order }
     }
 }
 
 impl SharedKey {
+    /// Compares the key with the grid's. In a rotation, a node also stores it as the grid's.
+    async fn check(
+        &self,
+        client: &RoutingClient<Platform>,
+        order: KeyOperation,
+        deadline: Instant,
+    ) -> Result<KeyVerdict, GridError> {
+        let judge = |id, order| client.judge_key(self.name, id, order, deadline);
+        for other in &self.others {
+            if judge(*other, KeyOperation::Compare).await? == KeyVerdict::Known {
+                return match order {
+                    KeyOperation::Compare => Ok(KeyVerdict::Known),
+                    KeyOperation::Introduce | KeyOperation::Replace => {
+                        judge(self.id, KeyOperation::Replace).await
+                    }
+                };
+            }
+        }
+        judge(self.id, order).await
+    }
+
     fn mismatch_message(&self) -> String {
         format!(
             "its {} key differs from the grid's: {}. If the grid's key is permanently lost, start a node with \
@@ -87,10 +122,11 @@ pub(crate) async fn key_mismatch(
     gateway: &Gateway,
     keys: SharedKeys,
 ) -> String {
+    let client = client.routing();
     for key in &keys.keys {
         loop {
             let deadline = Instant::now() + VERDICT_WAIT;
-            let verdict = client.judge_key(key.name, key.id, keys.order, deadline);
+            let verdict = key.check(&client, keys.order, deadline);
             match verdict.await {
                 Ok(KeyVerdict::Known) => break,
                 Ok(KeyVerdict::Other) => return key.mismatch_message(),
@@ -116,7 +152,7 @@ pub(crate) async fn check_gateway_keys(
 ) -> Result<(), Failure> {
     for key in &keys.keys {
         let deadline = Instant::now() + VERDICT_WAIT;
-        let verdict = client.judge_key(key.name, key.id, keys.order, deadline);
+        let verdict = key.check(client, keys.order, deadline);
         // Nodes of older builds do not answer, so errors are ignored.
         if let Ok(KeyVerdict::Other) = verdict.await {
             return Err(Failure::Usage(format!(

@@ -11,7 +11,7 @@ use cli_shared::failure::Failure;
 
 use super::UpArgs;
 use crate::commands::server::shared_keys::{identity_key_id, ticket_key_id};
-use crate::security::keys::Keys as _;
+use crate::security::keys::{Keys as _, read_key_ring};
 
 /// The folder of a private database.
 const PRIVATE_DATABASE: &str = "postgres";
@@ -106,22 +106,17 @@ pub(super) fn check_keys(
     if saved.keys.contains_key("identity") && !new_keys && !identity_key.exists() {
         return Err(lost(identity_key, "is missing").into());
     }
-    let ids = [
-        (
-            "ticket",
-            ticket_key_id(&directory.ticket_key()?),
-            ticket_key,
-        ),
-        (
-            "identity",
-            identity_key_id(&directory.identity_key()?.public()),
-            identity_key,
-        ),
-    ];
-    for (name, id, path) in ids {
-        let id = hex::encode(id);
-        let before = saved.keys.insert(name.to_owned(), id.clone());
-        if !new_keys && before.is_some_and(|before| before != id) {
+    directory.ticket_key()?;
+    let ticket_ids = vec![ticket_key_id(read_key_ring(&ticket_key)?.first())];
+    let accepted = directory.identity_key()?.public().accepted();
+    let identity_ids = accepted.iter().map(identity_key_id).collect();
+    for (name, ids, path) in [
+        ("ticket", ticket_ids, ticket_key),
+        ("identity", identity_ids, identity_key),
+    ] {
+        let ids: Vec<String> = ids.into_iter().map(hex::encode).collect();
+        let before = saved.keys.insert(name.to_owned(), ids[0].clone());
+        if !new_keys && before.is_some_and(|before| !ids.contains(&before)) {
             return Err(lost(path, "is not the one that this grid has used").into());
         }
     }

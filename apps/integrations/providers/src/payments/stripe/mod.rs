@@ -13,6 +13,7 @@ pub(super) mod amounts;
 mod refunds;
 
 use app_rules::Currency;
+use grid_config::Reloading;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -114,10 +115,16 @@ fn reason(answer: &Value) -> Option<&str> {
 }
 
 impl Stripe {
-    pub(crate) fn new(url: &str, key: &str, payment_methods: &[String]) -> std::io::Result<Self> {
-        let is_test_key = key.starts_with("sk_test_") || key.starts_with("rk_test_");
+    pub(crate) fn new(
+        url: &str,
+        key: Reloading<String>,
+        payment_methods: &[String],
+    ) -> std::io::Result<Self> {
+        let first = key.get();
+        let is_test_key = first.starts_with("sk_test_") || first.starts_with("rk_test_");
         let limits = if is_test_key { TEST_LIMITS } else { LIMITS };
-        let service = Service::new(url, Some(format!("Bearer {key}")), reason)?;
+        let service = Service::new(url, None, reason)?
+            .with_authorization(move || format!("Bearer {}", key.get()));
         Ok(Self {
             service: service.with_limits(limits),
             payment_methods: payment_methods.to_vec(),

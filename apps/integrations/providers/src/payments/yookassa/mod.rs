@@ -181,9 +181,16 @@ fn key_of(key: &str, body: &Value) -> String {
 }
 
 impl YooKassa {
-    pub(crate) fn new(settings: &YooKassaSettings, secret: &str) -> std::io::Result<Self> {
-        let login = STANDARD.encode(format!("{}:{secret}", settings.shop_id));
-        let service = Service::new(&settings.api_url, Some(format!("Basic {login}")), reason)?;
+    pub(crate) fn new(
+        settings: &YooKassaSettings,
+        secret: grid_config::Reloading<String>,
+    ) -> std::io::Result<Self> {
+        let shop_id = settings.shop_id.clone();
+        let service =
+            Service::new(&settings.api_url, None, reason)?.with_authorization(move || {
+                let login = STANDARD.encode(format!("{shop_id}:{}", secret.get()));
+                format!("Basic {login}")
+            });
         Ok(Self {
             service: service.with_limits(LIMITS),
             way: settings.way.clone(),
