@@ -14,8 +14,9 @@ use app_rules::ticketing::order::{
 };
 use app_rules::ticketing::show::{EditEvent, EventFiguresQuery, InvoiceOrder, TicketInvoiceQuery};
 use app_rules::{LEVEL_ORDER_TERMS, Moment, TicketId, UserId};
-use grid_core::{Slot, Timestamp};
+use grid_core::{Restore, Slot, Timestamp};
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use crate::declared::accounts::gifts::offer;
 use crate::declared::accounts::profiles::{kinds, mails};
@@ -450,6 +451,42 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
             .expect("corrected");
     }
     assert_rejected(hall.submit::<InvoiceOrder>(ann, to("Ann")), "too often");
+}
+
+#[test]
+fn each_restore_starts_a_number_series_and_earlier_documents_keep_their_numbers() {
+    let (mut hall, ann) = (hall(), user(1));
+    let party = |name: &str| json!({"name": name, "address": "1 Lane"});
+    hall.edit(json!({"billing": {"issuer": party("Hall")}}));
+    let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
+    for (name, grid, is_staging) in [("Marsh", 0xA, false), ("Moor", 0xB, true)] {
+        let to = json!({"order_id": order.order_id, "to": party(name)});
+        hall.submit::<InvoiceOrder>(ann, to).expect("issued");
+        hall.refund(host(), &order, 1).expect("refunded");
+        let (grid, now) = (Uuid::from_u128(grid), Timestamp::from_millis(hall.0.now));
+        for state in &mut hall.0.partitions {
+            state.mark_restored(Restore::new(grid, Uuid::nil(), now, now, is_staging));
+        }
+        hall.refund(host(), &order, 1).expect("refunded");
+    }
+    hall.restart();
+    let current = hall.query::<TicketInvoiceQuery>(ann, json!({"order_id": order.order_id}));
+    let mut numbers = Vec::new();
+    for invoice in [&current["replaced"][0], &current] {
+        let notes = invoice["credit_notes"].as_array().expect("a list");
+        numbers.push(invoice["number"].clone());
+        numbers.extend(notes.iter().map(|note| note["number"].clone()));
+    }
+    let expected = [
+        "T00000000-1",
+        "T00000000-1-C1",
+        "T00000000-1-R0000000A-C2",
+        "T00000000-1-R0000000A-C3",
+        "T00000000-R0000000A-2",
+        "T00000000-R0000000A-2-C1",
+        "T00000000-R0000000A-2-TEST0000000B-C2",
+    ];
+    assert_eq!(numbers, expected);
 }
 
 #[test]
