@@ -18,6 +18,9 @@ class MailSink(ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.received_at: list[float] = []
 
+    def receive(self, message: bytes) -> None:
+        self.received_at.append(time.monotonic())
+
     def settings(self) -> str:
         return f"""
 [mail]
@@ -36,8 +39,7 @@ class Handler(BaseRequestHandler):
             while not (command := self._read_until(b"\r\n")).startswith(b"QUIT"):
                 if command.startswith(b"DATA"):
                     self.request.sendall(b"354 go on\r\n")
-                    self._read_until(END_OF_DATA)
-                    self.server.received_at.append(time.monotonic())
+                    self.server.receive(self._read_until(END_OF_DATA))
                 self.request.sendall(b"250 ok\r\n")
             self.request.sendall(b"221 bye\r\n")
 
