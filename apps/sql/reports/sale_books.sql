@@ -15,6 +15,7 @@ WITH books AS (
                coalesce(sum(-gain) FILTER (WHERE movement IN ('proceeds', 'proceeds_reversed')), 0)  AS proceeds,
                coalesce(sum(-gain) FILTER (WHERE account = 'fees' AND note <> 'deposit'), 0)         AS fees,
                coalesce(sum(-gain) FILTER (WHERE account = 'fees' AND note = 'deposit'), 0)          AS forfeited,
+               coalesce(sum(gain) FILTER (WHERE account = 'fees' AND note = 'goodwill'), 0)          AS goodwill,
                coalesce(sum(-gain) FILTER (WHERE account = 'tax'), 0)                                AS tax
         FROM (SELECT movement, note, minor_digits,
                      CASE to_account WHEN 'escrow' THEN from_account ELSE to_account END                AS account,
@@ -47,7 +48,7 @@ SELECT title AS sale,
        due - prepaid + zero AS due, paid + zero AS paid, proceeds + zero AS proceeds, fees + zero AS fees, tax + zero AS tax,
        forfeited + zero AS forfeited, owed + zero AS owed,
        escrow + zero AS escrow, deposits + zero AS deposits, promoter + zero AS promoter, going_back + zero AS going_back,
-       abs(proceeds - settled_proceeds) + abs(fees - settled_fees) + abs(tax - settled_tax)
+       abs(proceeds - settled_proceeds) + abs(fees + goodwill - settled_fees) + abs(tax - settled_tax)
            + abs(paid - settled_proceeds - settled_fees - settled_tax)
            + abs(escrow - deposits - promoter - going_back - prepaid - refund_due) + zero AS off,
        currency, sale_id,
@@ -66,7 +67,7 @@ COMMENT ON COLUMN report_sale_books.due IS 'amount due on the open invoices';
 COMMENT ON COLUMN report_sale_books.paid IS
     'total that buyers and the promoter paid for lots that were not taken back';
 COMMENT ON COLUMN report_sale_books.proceeds IS 'part of paid that was booked to sellers';
-COMMENT ON COLUMN report_sale_books.fees IS 'part of paid that was booked to the auction house';
+COMMENT ON COLUMN report_sale_books.fees IS 'part of paid that was booked to the auction house, less goodwill refunds';
 COMMENT ON COLUMN report_sale_books.tax IS 'part of paid that was booked as the auction house''s tax';
 COMMENT ON COLUMN report_sale_books.forfeited IS 'deposits forfeited to the auction house';
 COMMENT ON COLUMN report_sale_books.owed IS 'chargebacks, and amounts that sellers could not repay';

@@ -48,4 +48,5 @@ const BASE_VIEWS: &[SqlFile] = sql_files!["reports/base":
     "sale_tax_entries",
     "sale_corrections",
     "seller_payouts",
+    "sale_manual_bookings",
 ];

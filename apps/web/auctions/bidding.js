@@ -13,7 +13,7 @@ const GOOD_DEPOSITS = ["not_needed", "in_wallet", "on_card", "charged", "applied
 export const minor = ({ amount }) => minorOf(amount, digitsOf(amount));
 
 /** @param {OwnSale | null} own */
-export const mayBidIn = (own) => GOOD_DEPOSITS.includes(own?.paddle?.deposit ?? "");
+export const mayBidIn = (own) => GOOD_DEPOSITS.includes(own?.paddle?.deposit ?? "") && !own?.paddle?.needs_new_deposit;
 
 /** The lowest amount that a bidder may enter. @param {{about: NewLot, now: LotNow}} lot @param {boolean} isLeading @param {Money | null | undefined} ownBid @returns {Money} */
 export function leastBid({ about, now }, isLeading, ownBid) {

@@ -180,8 +180,11 @@ function pay(way) {
 }
 
 function useDeposit() {
+  const explain = (/** @type {Error} */ error) => {
+    throw error.message.includes("the deposit secures") ? new Said(t("The deposit still secures other bids. Please use another way to pay.")) : error;
+  };
   // The read is outside the attempt, which would otherwise swallow a click on the new balance's button.
-  void attempt(at("pay-said"), () => grid.call("use_deposit", { sale_id: saleId, number })).then(look);
+  void attempt(at("pay-said"), () => grid.call("use_deposit", { sale_id: saleId, number }).catch(explain)).then(look);
 }
 
 async function correct() {

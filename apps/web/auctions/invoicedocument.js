@@ -21,7 +21,7 @@ const REASONS = {
 const PAID_WITH = { wallet: t("Paid from the wallet"), provider: t("Paid online"), deposit: t("Paid from the deposit"), recorded: t("Paid in full") };
 
 /** The credits and payments that lead from the total to the balance. @param {InvoicePage} page */
-function balancePairs({ invoice, payments = [], from_deposit: deposit }) {
+function balancePairs({ invoice, payments = [], from_deposit: deposit, carried_over: carried, goodwill }) {
   const { lines, total: all, state, due, credited = [], prepaid, refund_due: refundDue, paid_with: paidWith } = invoice;
   const cancelled = sum(lines.filter((line) => credited.includes(line.lot)).map((line) => line.cost.total));
   const recorded = payments.map(({ at, amount, method, reference, is_reversal: isReversal }) => {
@@ -29,7 +29,7 @@ function balancePairs({ invoice, payments = [], from_deposit: deposit }) {
     return pair(name.filter(Boolean).join(" · "), money(negated(amount)));
   });
   // An online payment becomes a prepayment when a reversal opens the invoice again.
-  const online = sum([prepaid, refundDue, deposit && negated(deposit), ...payments.map(({ amount }) => negated(amount))].flatMap((part) => (part ? [part] : [])));
+  const online = sum([prepaid, refundDue, deposit && negated(deposit), carried && negated(carried), goodwill && negated(goodwill), ...payments.map(({ amount }) => negated(amount))].flatMap((part) => (part ? [part] : [])));
   const isItemised = Boolean(prepaid) || payments.length > 0;
   const rest = less(all, total([cancelled, prepaid, less(all, all)].flatMap((part) => (part ? [part] : []))));
   const isRestPaid = isItemised && state === "paid" && (paidWith === "wallet" || paidWith === "provider") && !isNothing(rest);
@@ -38,6 +38,8 @@ function balancePairs({ invoice, payments = [], from_deposit: deposit }) {
     cancelled && pair(t("Cancelled by credit note"), money(negated(cancelled))),
     deposit ? pair(t("Paid from the deposit"), money(negated(deposit))) : null,
     ...recorded,
+    carried ? pair(t("Set off with another invoice"), money(negated(carried))) : null,
+    goodwill ? pair(t("Goodwill"), money(negated(goodwill))) : null,
     online && !isNothing(online) ? pair(PAID_WITH.provider, money(negated(online))) : null,
     isRestPaid ? pair(PAID_WITH[paidWith], money(negated(rest))) : null,
     hasBalance ? pair(t("Balance due"), money(due), "cost-total") : null,

@@ -19,23 +19,24 @@ export const ifPositive = (amount) => (amount && !isNothing(amount) && !isNegati
 /**
  * The dialog's values for reversing the payments in a list, or the money that went back. Undefined if there is nothing to reverse.
  * @param {RecordedPayment[]} entries @param {boolean} isPaidBack whether to reverse refunds or repayments
+ * @param {Money | null} [carried] the money that came from other invoices; negative if it went to them
  */
-export function reversalOf(entries, isPaidBack) {
+export function reversalOf(entries, isPaidBack, carried) {
   const size = (/** @type {RecordedPayment} */ { amount }) => (isPaidBack ? negated(amount) : amount);
   const counted = entries.filter((entry) => !isPaidBack || isNegative(entry.amount) !== Boolean(entry.is_reversal));
-  const [most, latest] = [ifPositive(sum(counted.map(size))), counted.findLast((entry) => !entry.is_reversal && ifPositive(size(entry)))];
+  const [most, latest] = [ifPositive(sum([...counted.map(size), ...(carried ? [carried] : [])])), counted.findLast((entry) => !entry.is_reversal && ifPositive(size(entry)))];
   const text = t("This books a counter-entry for an amount that was recorded by mistake. Both entries stay in the books, and no money moves.");
-  return most && latest && { text, most, suggested: isBelow(most, size(latest)) ? most : size(latest), method: latest.method };
+  return most && { text, most, suggested: !latest || isBelow(most, size(latest)) ? most : size(latest), method: latest?.method };
 }
 
 /**
  * @param {Office} office
- * @param {{title: string, text: string, yes: string, most: Money, suggested?: Money, method?: RecordedPayment["method"]}} dialog
+ * @param {{title: string, text: string, yes: string, most: Money, suggested?: Money, method?: RecordedPayment["method"] | ""}} dialog with the method "", the staff must choose one
  * @param {(entry: {amount: Money, method: string, reference?: string}) => Promise<unknown>} book
  */
 export function askBooking(office, { most, suggested = most, method: usual = "bank_transfer", ...texts }, book) {
   const amount = moneyField("amount", t("Amount in {currency}", { currency: most.currency }), suggested, office.unit);
-  const method = choiceField("method", t("Payment method"), usual, PAYMENT_METHODS);
+  const method = choiceField("method", t("Payment method"), usual || undefined, PAYMENT_METHODS, usual ? {} : { none: "–" });
   const reference = textField("reference", t("Bank reference or receipt number"), "", { max: CODE_LETTERS_MAX });
   const deed = async () => {
     (isNothing(amount.needed()) || isBelow(most, amount.needed())) && amount.refuse(t("Please enter an amount of up to {money}.", { money: money(most) }));

@@ -27,6 +27,7 @@ const RULES = [
   [/^paddle: the number of a bidder/, t("No bidder has this paddle.")],
   [/^paddle: it is already|^paddle: its holder already/, t("This bidder already leads or has won the lot.")],
   [/^paddle: its deposit|^paddle: its holder sells/, t("This bidder is the lot's seller, lacks a deposit, or has left an invoice unpaid.")],
+  [/^number: the deposit secures/, t("The deposit still secures other bids. Please use another way to pay.")],
   [/^payouts\[|^is_refund:|^is_reversal:|^paddle: it has no won lot/, t("The balance has changed. Please close this dialog and check it.")],
 ];
 

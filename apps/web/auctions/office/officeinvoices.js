@@ -1,6 +1,6 @@
 /** A sale's invoices, for its staff: payments, due dates, corrections, handover, disputes and credit notes. */
 /**
- * @import { InvoicePage, Money } from "../../../../client/npm/calls.js"
+ * @import { InvoicePage, Money, PaymentMethod } from "../../../../client/npm/calls.js"
  * @import { Action } from "./listing.js"
  * @import { Office } from "./office.js"
  */
@@ -38,15 +38,17 @@ export function askPayment(office, page, method) {
 /** Refunds, and the counter-entries of all that the staff has recorded. @param {Office} office @param {InvoicePage} page @returns {Action[]} */
 function reversalsOf(office, page) {
   const [{ invoice, payments = [] }, title] = [page, nameOf(page)];
-  const [received, refunded] = [reversalOf(payments, false), reversalOf(payments, true)];
-  const refundable = invoice.refund_due ?? (invoice.state === "open" ? received?.most : undefined);
-  /** @param {string} yes @param {{text: string, most: Money}} dialog @param {object} flags @returns {Action} */
-  const booking = (yes, dialog, flags) => [yes, () => office.run(() => askBooking(office, { title, yes, ...dialog }, (entry) => sendFor(page, "/v1/invoices/record-payment", { ...entry, ...flags })))];
+  const [received, refunded] = [reversalOf(payments, false, page.carried_over), reversalOf(payments, true)];
+  const refundable = invoice.refund_due ?? received?.most;
+  const goodwill = invoice.state === "paid" && !invoice.refund_due && t("A partial refund is goodwill, and the invoice stays paid. A full refund opens it again.");
+  const refundText = [t("Record money that you have returned to the buyer. This does not move any money."), goodwill].filter(Boolean).join(" ");
+  /** @param {string} yes @param {{text: string, most: Money, method?: PaymentMethod}} dialog @param {object} flags @returns {Action} */
+  const booking = (yes, dialog, flags) => [yes, () => office.run(() => askBooking(office, { title, yes, ...dialog, method: dialog.method ?? "" }, (entry) => sendFor(page, "/v1/invoices/record-payment", { ...entry, ...flags })))];
   /** @param {string} yes @param {string} path @param {object} flags @param {string} [text] @returns {Action} */
   const removal = (yes, path, flags, text) => [yes, () => office.run(() => askFirst({ title, text, yes, deed: () => sendFor(page, path, { ...flags, is_reversal: true }) }))];
   const mayReturnDeposit = Boolean(page.from_deposit) && (invoice.state === "open" || isManager());
   return [
-    refundable && booking(t("Record a refund"), { text: t("Record money that you have returned to the buyer. This does not move any money."), most: refundable }, { is_refund: true }),
+    refundable && booking(t("Record a refund"), { text: refundText, most: refundable, method: received?.method }, { is_refund: true }),
     received && booking(t("Reverse a payment"), received, { is_reversal: true }),
     refunded && booking(t("Reverse a refund"), refunded, { is_refund: true, is_reversal: true }),
     mayReturnDeposit && removal(t("Return the deposit"), "/v1/invoices/use-deposit", {}, t("The deposit goes back to the buyer, and its amount is due again.")),

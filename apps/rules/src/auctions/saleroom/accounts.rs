@@ -51,6 +51,9 @@ pub(super) struct Prepayments {
     /// The online payments that had completed the invoice before a reversal opened it again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) online: Vec<OnlinePayment>,
+    /// The part of `recorded` that went back to the buyer at the auction house's cost, and so still counts.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) goodwill: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +64,16 @@ pub(super) struct OnlinePayment {
 }
 
 impl Prepayments {
+    /// The recorded money that came from the buyer's other invoices, less the amount that went to them.
+    pub(super) fn carried_over(&self) -> i64 {
+        self.refundable() - self.log.iter().map(|it| it.amount.minor).sum::<i64>()
+    }
+
+    /// The recorded money that has not gone back to the buyer.
+    pub(super) const fn refundable(&self) -> i64 {
+        self.refund_due + self.recorded - self.goodwill
+    }
+
     pub(super) fn sum(&self) -> i64 {
         self.recorded + self.deposit + self.online.iter().map(|it| it.minor).sum::<i64>()
     }

@@ -353,8 +353,11 @@ impl Sale {
             sellers: original.sellers.clone(),
             tax_note: tax_note.clone(),
             bank: self.terms.bank.clone().filter(|_| is_open),
-            deposit: if_positive(self.usable_deposit(invoice.paddle)).filter(|_| is_open),
+            deposit: if_positive(self.usable_deposit(invoice.number)).filter(|_| is_open),
             from_deposit: if_positive(stored.prepayments.deposit),
+            carried_over: Some(self.money(stored.prepayments.carried_over()))
+                .filter(|it| it.minor != 0),
+            goodwill: if_positive(stored.prepayments.goodwill),
             payments: stored.prepayments.log.clone(),
             contact: stored.contact.clone(),
             invoice: invoice.clone(),
@@ -455,6 +458,11 @@ impl Sale {
                 consignor: lot.entry.consignor.clone(),
             }
         };
+        // Goodwill belongs to no lot, so only the account of the whole sale has it.
+        let goodwill: i64 = match (seller, request.consignor) {
+            (None, None) => self.invoices.iter().map(|it| it.prepayments.goodwill).sum(),
+            _ => 0,
+        };
         Ok(SaleAccount {
             sale: self.head(is_staff),
             total: numbers.len() as u32,
@@ -462,7 +470,7 @@ impl Sale {
             unpaid: self.money(hammer - settled(|it| it.hammer.minor).minor),
             commission: settled(|it| it.commission.minor + it.commission_tax.minor),
             proceeds: settled(|it| it.proceeds.minor),
-            fees: is_staff.then(|| settled(|it| it.fees.minor)),
+            fees: is_staff.then(|| self.money(settled(|it| it.fees.minor).minor - goodwill)),
             tax: is_staff.then(|| settled(|it| it.tax.minor)),
             forfeited: is_staff.then(|| self.money(self.forfeited)),
             lots: page.map(sold_lot).collect(),

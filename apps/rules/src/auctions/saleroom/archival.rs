@@ -65,7 +65,7 @@ impl Sale {
     }
 
     /// Hosts rarely record a payout to themselves for their own lots, so only their debt counts. A later payout reloads the sale.
-    fn is_open_account(&self, account: &Consignor) -> bool {
+    pub(super) fn is_open_account(&self, account: &Consignor) -> bool {
         match account.user == Some(self.host) {
             true => account.due() < 0,
             false => account.balance != 0 || payable(&account.unstated) != 0,

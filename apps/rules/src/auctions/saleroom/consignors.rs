@@ -376,6 +376,7 @@ impl Sale {
                     method,
                     reference,
                     is_reversal: request.is_reversal,
+                    is_goodwill: false,
                 });
                 account.payouts.len() as u32
             });

@@ -13,7 +13,7 @@ use super::notifications::check_queues;
 use super::state::{PROMOTER, Sale};
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::payments::wallet::Account;
@@ -33,7 +33,12 @@ impl Sale {
         stored.invoice.prepaid = None;
         self.forfeited += forfeited;
         self.book(context, (Account::Fees, -forfeited), DEPOSIT_NOTE);
-        self.bidder_mut(paddle).defaulted += total_of(&lines);
+        // A second deposit is forfeited only for the amount that the first one left unpaid.
+        let covered = match context.feature_level() >= LEVEL_RECOVERY {
+            true => forfeited,
+            false => 0,
+        };
+        self.bidder_mut(paddle).defaulted += total_of(&lines) - covered;
         self.add_mark(context, paddle, MarkKind::Unpaid, number);
         self.issue_credit_note(context, number, &lines, CreditReason::Unpaid);
         for line in &lines {
@@ -153,6 +158,7 @@ impl Sale {
         if is_staff {
             self.log(context, by.user, CorrectionKind::Invoice, Some(number));
         }
+        self.set_off_refunds(context, before.paddle);
         Ok(replacement)
     }
 
@@ -299,6 +305,7 @@ impl Sale {
                 },
             );
         }
+        self.set_off_refunds(context, paddle);
         self.log(context, by, CorrectionKind::Exemption, Some(paddle));
         Ok(())
     }
@@ -348,6 +355,7 @@ impl Sale {
             true => self.refund_paid_lines(context, (invoice, number), &lines),
             false => self.apply_lower_total(context, invoice),
         }
+        self.set_off_refunds(context, self.stored_invoice(invoice).invoice.paddle);
         Ok(number)
     }
 

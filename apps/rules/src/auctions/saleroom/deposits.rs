@@ -9,7 +9,8 @@ use super::accounts::ChargeStage;
 use super::checks::require;
 use super::messages::{DepositState, InvoiceState, PaidWith, Rejection};
 use super::notifications::check_queues;
-use super::state::{PROMOTER, Sale, Timer};
+use super::state::{Bidder, PROMOTER, Sale, Timer};
+use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -19,6 +20,17 @@ use crate::payments::wallet::messages::SaleMoney;
 /// For how long a card's hold is relied on, in ms: four days. Some cards hold for five, most for seven.
 pub(super) const CARD_HOLD_MS: u64 = 4 * 86_400_000;
 pub(super) const DEPOSIT_NOTE: &str = "deposit";
+
+impl Bidder {
+    pub(super) const fn may_bid(&self) -> bool {
+        use DepositState::{Applied, Charged, InWallet, NotNeeded, OnCard};
+        matches!(
+            self.deposit,
+            NotNeeded | InWallet | OnCard | Charged | Applied
+        ) && self.defaulted == 0
+            && !self.needs_new_deposit
+    }
+}
 
 impl Sale {
     pub(super) fn hold_in_wallet(&mut self, context: Context, paddle: u32, money: Money) {
@@ -70,19 +82,36 @@ impl Sale {
         self.end_deposit(context, paddle);
     }
 
-    /// The amount of a paddle's deposit that can count towards an invoice now.
-    pub(super) fn usable_deposit(&self, paddle: u32) -> i64 {
+    /// The amount of its buyer's deposit that can count towards an invoice. An invoice takes only one deposit.
+    pub(super) fn usable_deposit(&self, number: u32) -> i64 {
         use DepositState::{Charged, InWallet, OnCard};
 
-        let bidder = self.bidder(paddle);
+        let stored = self.stored_invoice(number);
+        let bidder = self.bidder(stored.invoice.paddle);
         // A wallet that is paying an invoice may release the deposit for it.
         let is_collecting = |number: &u32| self.stored_invoice(*number).is_collecting;
         let is_usable = self.has_consignment_rules
+            && stored.prepayments.deposit == 0
             && matches!(bidder.deposit, InWallet | OnCard | Charged)
             && bidder.defaulted == 0
             && !bidder.invoices.iter().any(is_collecting);
         let deposit = self.terms.deposit.filter(|_| is_usable);
         deposit.map_or(0, |deposit| deposit.minor)
+    }
+
+    /// Whether a paddle has a bid that can still win, or a won lot without an invoice.
+    pub(super) fn has_binding_bids(&self, paddle: u32) -> bool {
+        let bidder = self.bidder(paddle);
+        let mut lots = bidder.bid_on.iter().map(|number| self.lot(*number));
+        !bidder.is_closed
+            && (lots.any(|lot| lot.is_unfinished() && lot.exposure(paddle) > 0)
+                || !self.uninvoiced_lots(paddle).is_empty())
+    }
+
+    pub(super) fn deposit_secures_bids(&self, context: Context, paddle: u32) -> bool {
+        context.feature_level() >= LEVEL_RECOVERY
+            && !self.is_over()
+            && self.has_binding_bids(paddle)
     }
 
     pub(super) fn use_deposit(
@@ -93,11 +122,16 @@ impl Sale {
     ) -> Result<(), Rejection> {
         let stored = self.invoice_for(by, number)?;
         stored.check_open()?;
-        let has_deposit = self.usable_deposit(stored.invoice.paddle) > 0;
+        let has_deposit = self.usable_deposit(number) > 0;
         require(
             has_deposit,
             "number",
             "its buyer has no deposit that can count towards it",
+        )?;
+        require(
+            !self.deposit_secures_bids(context, stored.invoice.paddle),
+            "number",
+            "the deposit secures the buyer's other bids: pay in another way, or wait until those lots are invoiced",
         )?;
         check_queues(context)?;
         self.apply_deposit(context, number);
@@ -107,11 +141,11 @@ impl Sale {
     /// Pays an open invoice from the deposit as far as that goes, and returns the rest. A hold on a card is charged first.
     pub(super) fn apply_deposit(&mut self, context: Context, number: u32) {
         let invoice = &self.stored_invoice(number).invoice;
-        let (paddle, deposit) = (invoice.paddle, self.usable_deposit(invoice.paddle));
+        let (paddle, deposit) = (invoice.paddle, self.usable_deposit(number));
         let (take, bidder) = (deposit.min(invoice.due.minor), self.bidder(paddle));
         let charge = bidder.charge;
         match (bidder.deposit, charge) {
-            _ if take == 0 => return,
+            _ if take == 0 || self.deposit_secures_bids(context, paddle) => return,
             (DepositState::OnCard, Some(payment_id)) => {
                 self.bidder_mut(paddle).deposit_for = Some(number);
                 return self.capture(context, payment_id);
@@ -125,7 +159,9 @@ impl Sale {
             }
             _ => return,
         }
+        let is_early = context.feature_level() >= LEVEL_RECOVERY && !self.is_over();
         let bidder = self.bidder_mut(paddle);
+        bidder.needs_new_deposit = is_early;
         (bidder.deposit, bidder.charge) = (DepositState::Applied, None);
         self.emit_paddle(context, paddle);
         let prepayments = &mut self.stored_invoice_mut(number).prepayments;

@@ -63,7 +63,8 @@ impl Sale {
             };
             let adds_up = invoice.number == number
                 && invoice.total.minor == total_of(&invoice.lines)
-                && invoice.due.minor == due;
+                && invoice.due.minor == due
+                && (0..=stored.prepayments.recorded).contains(&stored.prepayments.goodwill);
             ensure(adds_up, || format!("invoice {number} does not add up"))?;
         }
         self.check_consignors()?;

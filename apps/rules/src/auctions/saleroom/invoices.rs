@@ -17,7 +17,7 @@ use super::notifications::check_queues;
 use super::state::{Lot, PROMOTER, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::auctions::reputation::messages::MarkKind;
-use crate::feature_level::LEVEL_REPAIRS;
+use crate::feature_level::{LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::moment::Moment;
@@ -69,6 +69,7 @@ impl Sale {
         let (won, bidder) = (self.uninvoiced_lots(paddle), self.bidder(paddle));
         if !won.is_empty() {
             self.issue_invoice(context, to, &won, None);
+            self.set_off_refunds(context, paddle);
         } else if paddle != PROMOTER && bidder.may_bid() && bidder.invoices.is_empty() {
             let mail = self.notification(MailKind::NothingWon, None);
             self.notify(context, bidder.user, mail);
@@ -157,7 +158,11 @@ impl Sale {
         for number in &won {
             self.lot_mut(*number).is_invoiced_early = true;
         }
-        (!won.is_empty()).then(|| self.issue_invoice(context, self.recipient(paddle), &won, None))
+        (!won.is_empty()).then(|| {
+            let number = self.issue_invoice(context, self.recipient(paddle), &won, None);
+            self.set_off_refunds(context, paddle);
+            number
+        })
     }
 
     pub(super) fn invoice_paddle(
@@ -294,6 +299,7 @@ impl Sale {
             is_disputed: false,
             prepaid: None,
             refund_due: None,
+            bookings: Vec::new(),
             exemption: to.valid_exemption(),
         };
         let sellers = self.sellers_for(&invoice.lines);
@@ -335,6 +341,8 @@ impl Sale {
 
     /// Sends the next reminder for an open invoice, or lets it lapse.
     pub(super) fn remind_or_lapse(&mut self, context: Context, number: u32) {
+        // A payment that has failed since may have held the set-off back.
+        self.set_off_refunds(context, self.stored_invoice(number).invoice.paddle);
         let (now, stored) = (context.now(), self.stored_invoice(number));
         let Some(due_at) = stored
             .invoice
@@ -344,15 +352,17 @@ impl Sale {
             return;
         };
         let (reminders, paddle) = (stored.invoice.reminders, stored.invoice.paddle);
-        let is_covered = due_at.0 <= now
-            && stored.invoice.due.minor <= self.usable_deposit(paddle)
+        let is_partly_paid =
+            context.feature_level() >= LEVEL_RECOVERY && stored.prepayments.recorded > 0;
+        let is_covered = (due_at.0 <= now || is_partly_paid)
+            && stored.invoice.due.minor <= self.usable_deposit(number)
             && self.bidder(paddle).deposit_for.is_none();
         let next = if stored.is_collecting {
             now + RETRY_DELAY_MS
         } else if stored.payment == Some(InvoicePayment::Promised) {
             now + BANK_RECHECK_MS
         } else if is_covered {
-            // A hold on a card is charged first, and may fail.
+            // A hold on a card is charged first, and may fail. A deposit that secures other bids waits for them.
             self.apply_deposit(context, number);
             now + self.half_period_ms() / 2
         } else if reminders < REMINDERS {

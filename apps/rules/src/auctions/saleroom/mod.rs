@@ -26,6 +26,7 @@ mod archival;
 mod bid_history;
 mod bids;
 mod broadcasts;
+mod carry_over;
 mod catalogue;
 mod charges;
 mod checks;

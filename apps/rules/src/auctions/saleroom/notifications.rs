@@ -130,6 +130,7 @@ impl Sale {
             user: bidder.user,
             limit: bidder.limit.map(|minor| self.money(minor)),
             deposit: bidder.deposit,
+            needs_new_deposit: bidder.needs_new_deposit,
             handover: bidder.handover,
             agrees_to_promoter: bidder.agrees_to_promoter,
             exemption: bidder.exemption,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::messages::{
     ConsignorDetails, ConsignorLine, LotState, ROWS_MAX, Rejection, SaleConsignors, StatementPage,
 };
-use super::state::Sale;
+use super::state::{Lot, Sale};
 use crate::ids::{Actor, UserId};
 
 /// The results of one consignor's lots.
@@ -96,19 +96,22 @@ impl Sale {
         })
     }
 
-    /// Whether a user has a bid that can still win, a lot to pay for, or a debt as a seller.
+    /// Whether a user has a bid that can still win, or money to pay or to receive.
     pub(super) fn has_obligations(&self, user: UserId) -> bool {
         let account = self.consignor_by_code(&user.to_string());
-        let has_debt = account.is_some_and(|number| self.consignor(number).due() < 0);
-        let is_bound = |paddle: &u32| {
-            let bidder = self.bidder(*paddle);
-            let is_live = |number: &u32| {
-                self.lot(*number).is_unfinished() && self.lot(*number).exposure(*paddle) > 0
-            };
-            let has_bids =
-                || bidder.bid_on.iter().any(is_live) || !self.uninvoiced_lots(*paddle).is_empty();
-            self.open_invoices(*paddle) > 0 || (!bidder.is_closed && has_bids())
+        let is_unpaid = |lot: &Lot| {
+            lot.state == LotState::Sold
+                && lot.valid_settlement().is_none()
+                && self.reported_seller(lot) == user
         };
-        has_debt || self.paddles.get(&user).is_some_and(is_bound)
+        let is_seller = account.is_some() || self.sellers.contains_key(&user);
+        let is_bound = |&paddle: &u32| {
+            self.open_invoices(paddle) > 0
+                || self.has_binding_bids(paddle)
+                || self.invoice_with_refund_due(paddle).is_some()
+        };
+        account.is_some_and(|number| self.is_open_account(self.consignor(number)))
+            || (is_seller && self.lots.iter().map(|lot| &**lot).any(is_unpaid))
+            || self.paddles.get(&user).is_some_and(is_bound)
     }
 }

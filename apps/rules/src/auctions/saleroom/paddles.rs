@@ -65,7 +65,7 @@ impl Sale {
             }
             None | Some(Failed) => true,
             Some(Paying) => sent.deposit_with == PayWith::Wallet,
-            Some(_) => false,
+            Some(_) => existing.is_some_and(|paddle| self.bidder(paddle).needs_new_deposit),
         };
         if let Some(paddle) =
             existing.filter(|_| needs_deposit && sent.deposit_with == PayWith::Provider)
@@ -84,7 +84,7 @@ impl Sale {
         bidder.handover = sent.handover;
         bidder.agrees_to_promoter = sent.agrees_to_promoter;
         if needs_deposit {
-            bidder.deposit = NotNeeded;
+            (bidder.deposit, bidder.needs_new_deposit) = (NotNeeded, false);
             let old_charge = bidder.charge.take();
             self.close_checkout(context, old_charge);
             match (

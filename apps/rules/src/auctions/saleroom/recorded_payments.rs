@@ -13,7 +13,7 @@ use super::messages::{
 use super::notifications::check_queues;
 use super::state::{Sale, Timer};
 use crate::accounts::person::messages::MailKind;
-use crate::feature_level::LEVEL_REPAIRS;
+use crate::feature_level::{LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::ids::UserId;
 use crate::messages::Context;
 use crate::payments::wallet::Account;
@@ -21,6 +21,8 @@ use crate::payments::wallet::messages::Movement;
 
 /// Beyond this many recorded payments of one invoice, only the whole rest can be paid or refunded.
 const PAYMENTS_MAX: usize = 50;
+/// The report `sale_books` recognises the postings of goodwill by this note.
+const GOODWILL_NOTE: &str = "goodwill";
 
 /// The highest amount that a request can book on an invoice.
 fn amount_max(
@@ -38,7 +40,7 @@ fn amount_max(
     let max = match (request.is_refund, request.is_reversal) {
         (false, false) => stored.invoice.due.minor,
         (true, false) if !is_open && !may_reopen => paid.refund_due,
-        (true, false) | (false, true) => paid.refund_due + paid.recorded,
+        (true, false) | (false, true) => paid.refundable(),
         (true, true) => paid_back(&paid.log),
     };
     let (field, rule) = match request.is_reversal {
@@ -52,6 +54,31 @@ fn amount_max(
         ),
     };
     require(max > 0, field, rule).map(|()| max)
+}
+
+/// The amount that a valid request adds to an invoice's goodwill; negative for a counter-entry.
+fn goodwill_change(context: Context, stored: &StoredInvoice, request: &RecordPayment) -> i64 {
+    let (paid, minor) = (&stored.prepayments, request.amount.minor);
+    if !request.is_refund || context.feature_level() < LEVEL_RECOVERY {
+        return 0;
+    }
+    if !request.is_reversal {
+        // A refund of all recorded money takes the payment back.
+        let is_goodwill = stored.invoice.state == InvoiceState::Paid
+            && paid.refund_due == 0
+            && minor < paid.refundable();
+        return if is_goodwill { minor } else { 0 };
+    }
+    // The request names no entry, so it means the latest refund of its amount, or else the latest of all.
+    let refunds = paid
+        .log
+        .iter()
+        .filter(|it| it.amount.minor < 0 && !it.is_reversal);
+    let original = refunds.max_by_key(|it| it.amount.minor == -minor);
+    match original.is_some_and(|it| it.is_goodwill) {
+        true => -minor.min(paid.goodwill),
+        false => (paid_back(&paid.log) - paid.goodwill - minor).min(0),
+    }
 }
 
 impl Sale {
@@ -69,7 +96,8 @@ impl Sale {
         let minor = amount("amount", (request.amount, self.terms.currency), 1..=max)?;
         let is_reversal = request.is_reversal;
         let is_outgoing = request.is_refund != request.is_reversal;
-        let raises_due = is_outgoing && minor > paid.refund_due;
+        let goodwill = goodwill_change(context, stored, &request);
+        let raises_due = is_outgoing && goodwill == 0 && minor > paid.refund_due;
         let is_last = minor == max && !(is_reversal || raises_due || (is_open && is_outgoing));
         let rule =
             format!("the invoice has {PAYMENTS_MAX} recorded payments: record the whole rest");
@@ -87,18 +115,28 @@ impl Sale {
             method: request.method,
             reference: request.reference,
             is_reversal,
+            is_goodwill: goodwill != 0,
         };
+        let has_bookings = context.feature_level() >= LEVEL_RECOVERY;
         self.change_invoice(number, |stored| {
-            let paid = &mut stored.prepayments;
+            let (paid, counted) = (&mut stored.prepayments, signed + goodwill);
             let repaid = match is_reversal && !is_outgoing {
                 // The mistaken refund may have raised the amount due. Only the rest is owed to the buyer.
-                true => (stored.invoice.due.minor - minor).min(0),
-                false => (-signed).clamp(0, paid.refund_due),
+                true => (stored.invoice.due.minor - counted).min(0),
+                false => (-counted).clamp(0, paid.refund_due),
             };
             (paid.refund_due, paid.recorded) =
-                (paid.refund_due - repaid, paid.recorded + signed + repaid);
+                (paid.refund_due - repaid, paid.recorded + counted + repaid);
+            paid.goodwill += goodwill;
+            if has_bookings {
+                stored.invoice.bookings.push(RecordedPayment {
+                    reference: None,
+                    ..payment
+                });
+            }
             paid.log.push(payment);
         });
+        self.book(context, (Account::Fees, goodwill), GOODWILL_NOTE);
         self.book(context, (Account::Bank, signed), &note);
         let kind = match is_reversal || (raises_due && !is_open) {
             true => CorrectionKind::PaymentReversal,
@@ -106,6 +144,7 @@ impl Sale {
         };
         self.log(context, by, kind, Some(number));
         self.update_due(context, number, PaidWith::Recorded);
+        self.set_off_refunds(context, paddle);
         let invoice = &self.stored_invoice(number).invoice;
         match invoice.state {
             InvoiceState::Open if is_outgoing => {
@@ -114,7 +153,10 @@ impl Sale {
                     self.notify_buyer(context, number, MailKind::PaymentReversed);
                 }
             }
-            InvoiceState::Open if invoice.due.minor <= self.usable_deposit(paddle) => {
+            InvoiceState::Open
+                if invoice.due.minor <= self.usable_deposit(number)
+                    && !self.deposit_secures_bids(context, paddle) =>
+            {
                 self.apply_deposit(context, number)
             }
             InvoiceState::Open => self.notify_buyer(context, number, MailKind::PaymentReceived),
@@ -163,7 +205,11 @@ impl Sale {
         }
         paid.online.retain(|it| it.minor > 0);
         paid.recorded -= rest;
-        paid.refund_due += rest;
+        // The buyer already has the goodwill, and gets back no more than they paid.
+        let advanced = (paid.goodwill - paid.recorded).max(0);
+        paid.goodwill -= advanced;
+        paid.refund_due += rest - advanced;
+        self.book(context, (Account::Fees, -advanced), GOODWILL_NOTE);
         for refund in refunds {
             self.refund_buyer(context, number, refund);
         }

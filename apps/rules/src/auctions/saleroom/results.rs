@@ -9,7 +9,7 @@ use super::messages::{
 use super::notifications::check_queues;
 use super::state::{Lead, Offer, Sale};
 use crate::accounts::person::messages::{Mail, MailKind};
-use crate::feature_level::LEVEL_REPAIRS;
+use crate::feature_level::{LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 
@@ -127,11 +127,21 @@ impl Sale {
         billing: Option<Party>,
     ) -> Result<InvoiceRecipient, Rejection> {
         let bidder = self.find_bidder(lead.paddle)?;
-        if self.stage == SaleStage::Open {
+        // Correcting an invoice that the deposit has paid needs no second deposit.
+        let is_repair = bidder.needs_new_deposit
+            && bidder.defaulted == 0
+            && self.credit_note_for(lead.paddle, number).is_some();
+        if self.stage == SaleStage::Open && !is_repair {
             self.check_typed_paddle(number, lead.paddle)?;
             self.check_limit(number, lead.paddle, lead.price)?;
         } else {
             // Deposits and limits end with the sale.
+            if let Some(limit) = bidder.limit.filter(|_| self.stage == SaleStage::Open)
+                && limit - bidder.used < lead.price
+            {
+                let room = self.money((limit - bidder.used).max(0));
+                return Err(Rejection::OverLimit { room });
+            }
             require(
                 bidder.kind != PaddleKind::Room,
                 "paddle",
@@ -202,10 +212,17 @@ impl Sale {
         to: InvoiceRecipient,
         was_invoiced: bool,
     ) {
-        let is_due = was_invoiced || self.is_over();
+        let paddle = to.paddle;
+        let is_repair = context.feature_level() >= LEVEL_RECOVERY
+            && self.credit_note_for(paddle, number).is_some();
+        let is_due = was_invoiced || is_repair || self.is_over();
         self.lot_mut(number).is_invoiced_early = is_due;
         if is_due {
-            self.issue_invoice(context, to, &[number], None);
+            let invoice = self.issue_invoice(context, to, &[number], None);
+            if is_repair {
+                self.carry_handover(context, number, invoice);
+            }
+            self.set_off_refunds(context, paddle);
         } else {
             self.replace_billing(to.paddle, to.billing);
             self.plan_early_invoices(context.now());

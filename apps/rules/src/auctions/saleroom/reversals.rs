@@ -10,6 +10,7 @@ use super::notifications::check_queues;
 use super::state::Sale;
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
+use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 
@@ -61,15 +62,20 @@ impl Sale {
         }
         self.stored_invoice_mut(number).prepayments.deposit = 0;
         self.refund_buyer(context, number, OnlinePayment { minor, charge });
-        // While the sale is open, the bidder can leave a deposit again.
-        self.bidder_mut(paddle).deposit = match self.is_over() {
-            true => DepositState::Returned,
-            false => DepositState::Failed,
-        };
+        // While the sale is open, the bidder can leave a deposit again, and may have done so already.
+        if context.feature_level() < LEVEL_RECOVERY
+            || self.bidder(paddle).deposit == DepositState::Applied
+        {
+            self.bidder_mut(paddle).deposit = match self.is_over() {
+                true => DepositState::Returned,
+                false => DepositState::Failed,
+            };
+        }
         self.emit_paddle(context, paddle);
         self.update_due(context, number, PaidWith::Deposit);
         self.restart_reminders(context, number);
         self.notify_buyer(context, number, MailKind::PaymentReversed);
+        self.set_off_refunds(context, paddle);
         self.log_for_paddle(
             context,
             by.user,

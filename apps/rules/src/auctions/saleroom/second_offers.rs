@@ -10,7 +10,7 @@ use super::messages::{
 use super::notifications::check_queues;
 use super::state::{Lead, Offer, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
-use crate::feature_level::LEVEL_CONSIGNMENT;
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_RECOVERY};
 use crate::ids::UserId;
 use crate::messages::Context;
 
@@ -144,6 +144,10 @@ impl Sale {
             return Ok(());
         };
         checks::party("billing", &billing)?;
+        if context.feature_level() >= LEVEL_RECOVERY && !self.is_over() {
+            let own_bid = lot.offers.get(&paddle).map_or(0, |offer| offer.maximum);
+            self.check_limit(number, paddle, lot.offered_price.unwrap_or(own_bid))?;
+        }
         let is_early =
             !self.bidder(paddle).is_closed && context.feature_level() >= LEVEL_CONSIGNMENT;
         self.change_ended_lot(number, |lot| {
@@ -163,6 +167,7 @@ impl Sale {
             ..self.recipient(paddle)
         };
         self.issue_invoice(context, to, &[number], None);
+        self.set_off_refunds(context, paddle);
         Ok(())
     }
 }

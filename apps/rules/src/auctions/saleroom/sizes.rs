@@ -32,6 +32,8 @@ const CONSIGNOR_BYTES: u64 = 256;
 const SETTLEMENT_BYTES: u64 = 160;
 /// A recorded payment or payout, with its reference.
 const PAYMENT_BYTES: u64 = 192;
+/// A recorded payment's copy for SQL, without its reference.
+const BOOKING_BYTES: u64 = 64;
 
 pub(super) fn lot_bytes(entry: &NewLot) -> u64 {
     LOT_BYTES + logical_size(entry)
@@ -75,6 +77,7 @@ impl StoredInvoice {
             + contact_bytes(&self.contact)
             + self.sellers.iter().map(logical_size).sum::<u64>()
             + times(self.prepayments.log.len(), PAYMENT_BYTES)
+            + times(self.invoice.bookings.len(), BOOKING_BYTES)
     }
 }
 

@@ -296,6 +296,8 @@ pub(super) struct Bidder {
     pub(super) deposit_for: Option<u32>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) kind: PaddleKind,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) needs_new_deposit: bool,
 }
 
 impl Offer {
@@ -406,15 +408,8 @@ impl Bidder {
             exemption: None,
             deposit_for: None,
             kind: PaddleKind::User,
+            needs_new_deposit: false,
         }
-    }
-
-    pub(super) const fn may_bid(&self) -> bool {
-        use DepositState::{Applied, Charged, InWallet, NotNeeded, OnCard};
-        matches!(
-            self.deposit,
-            NotNeeded | InWallet | OnCard | Charged | Applied
-        ) && self.defaulted == 0
     }
 }
 

@@ -62,7 +62,7 @@ enum Noticed {
     AfterPayout,
 }
 
-fn pick<T: Copy>(dice: &mut Dice, all: &[T]) -> T {
+pub(super) fn pick<T: Copy>(dice: &mut Dice, all: &[T]) -> T {
     all[dice.roll(all.len() as u64) as usize]
 }
 
@@ -95,7 +95,7 @@ fn random_lot(dice: &mut Dice, number: u32) -> Lot {
     }
 }
 
-fn list(value: &Value) -> &[Value] {
+pub(super) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
@@ -158,6 +158,7 @@ impl Room {
 
     /// Pays every open invoice, and hands back the cash that is due.
     fn take_payments(&mut self) {
+        self.check_refunds_are_set_off();
         for page in self.invoice_pages() {
             let invoice = &page["invoice"];
             let cash = |field: &str| json!({"number": invoice["number"], "amount": invoice[field], "method": "cash", "is_refund": field != "due"});

@@ -8,6 +8,7 @@ mod corrections;
 mod live;
 mod live_sequences;
 mod recorded_payments;
+mod repairs;
 mod results;
 mod reversals;
 pub(crate) mod room;

@@ -46,7 +46,7 @@ fn payout(code: &str, minor: i64) -> Value {
     json!({"payouts": [{"code": code, "amount": money(minor)}]})
 }
 
-fn obligations(room: &mut Room, who: u128) -> Value {
+pub(super) fn obligations(room: &mut Room, who: u128) -> Value {
     let query = Query::from(QueryKind::Obligations { user: user(who) });
     payload(&room.grid.query(UserId(SALE), query.into()))
 }

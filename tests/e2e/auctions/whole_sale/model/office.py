@@ -279,6 +279,12 @@ class Office:
         invoice.refund_due += recorded
         if invoice.state == "open" and not invoice.due():
             self.complete(invoice, "recorded" if invoice.recorded else "deposit")
+        for other in self.invoices:
+            if other.paddle is invoice.paddle and (amount := min(invoice.refund_due, other.due())):
+                invoice.refund_due -= amount
+                other.recorded += amount
+                if not other.due():
+                    self.complete(other, "recorded")
 
     def set_exemption(self, paddle: Paddle, exemption: str | None) -> None:
         paddle.exemption = exemption

@@ -68,6 +68,12 @@ pub struct InvoicePage {
     /// The part of the invoice that the deposit has paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from_deposit: Option<Money>,
+    /// The recorded money that came from the buyer's other invoices; negative if it went to them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub carried_over: Option<Money>,
+    /// The refunds at the auction house's cost, which are not due again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub goodwill: Option<Money>,
     /// The payments and refunds that the staff recorded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub payments: Vec<RecordedPayment>,

@@ -55,7 +55,7 @@ pub struct RecordPayment {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
     /// Whether the money went back to the buyer: the invoice's `refund_due`, or else its recorded payments. A paid invoice
-    /// is then open again.
+    /// is open again if all of them go back. Any smaller refund is goodwill, and leaves it paid.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_refund: bool,
     /// Books the counter-entry of a payment, or with `is_refund` of a refund, that was recorded by mistake.
@@ -75,6 +75,9 @@ pub struct RecordedPayment {
     /// Whether it is the counter-entry of a mistaken entry.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_reversal: bool,
+    /// Whether it is a refund at the auction house's cost, or the counter-entry of one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_goodwill: bool,
     /// How the money was paid.
     pub method: PaymentMethod,
     /// The bank's reference or the receipt's number.

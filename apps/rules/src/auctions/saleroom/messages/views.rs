@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::payments::PaidWith;
+use super::payments::{PaidWith, RecordedPayment};
 use super::percent::FinePercent;
 use super::tax::{Exemption, LotTaxes, TaxRate};
 use super::terms::{Handover, SaleTerms, TaxRule};
@@ -320,6 +320,9 @@ pub struct Paddle {
     /// The paddle's holder, unless that is a user.
     #[serde(default, skip_serializing_if = "is_default")]
     pub kind: PaddleKind,
+    /// Whether the deposit was `applied` during the sale. The bidder must then register again before they can bid.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub needs_new_deposit: bool,
 }
 
 /// The status of an invoice.
@@ -408,6 +411,10 @@ pub struct Invoice {
     /// The amount of recorded payments that the auction house has yet to send back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refund_due: Option<Money>,
+    /// The entries that the staff recorded under this number since feature level 32, without their references. Unlike the
+    /// page's `payments`, they do not move to a replacement.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bookings: Vec<RecordedPayment>,
     /// The reason why the buyer pays no tax.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exemption: Option<Exemption>,

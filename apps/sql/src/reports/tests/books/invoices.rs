@@ -30,6 +30,8 @@ struct Invoice {
     /// The recorded payments that count towards the lines.
     recorded: i64,
     refund_due: i64,
+    /// The part of `recorded` that was refunded at the auction house's cost.
+    goodwill: i64,
 }
 
 impl Invoice {
@@ -101,10 +103,15 @@ impl Office {
         grid.call(user, &format!("Saleroom/{name}"), fields)
     }
 
-    pub(super) fn was_ever_paid(&self, lot: usize) -> bool {
-        self.journal
-            .iter()
-            .any(|entry| entry.is_commission && entry.line.lot.number == lot)
+    /// Whether the lot was ever paid, or another lot of its seller is paid now.
+    pub(super) fn has_known_account(&self, lot: &LotTerms) -> bool {
+        let paid = self.invoices.iter().filter(|it| it.paid_with.is_some());
+        let mut lines = paid.flat_map(|it| &it.lines);
+        lines.any(|line| line.lot.account == lot.account)
+            || self
+                .journal
+                .iter()
+                .any(|entry| entry.is_commission && entry.line.lot.number == lot.number)
     }
 
     fn book_commission(&mut self, at: u64, issuer: usize, sign: i64, lines: &[Line]) {
@@ -189,12 +196,33 @@ impl Office {
         let excess = (invoice.recorded - invoice.total()).max(0);
         (invoice.recorded, invoice.refund_due) =
             (invoice.recorded - excess, invoice.refund_due + excess);
+        let advanced = (invoice.goodwill - invoice.recorded).max(0);
+        invoice.goodwill -= advanced;
+        invoice.refund_due -= advanced;
+        grid.post("sale_earned", None, ("escrow", "fees"), advanced);
         if invoice.is_open() && invoice.recorded == invoice.total() {
             self.settle(grid, place, "bank");
         } else if invoice.paid_with == Some("bank") && invoice.recorded < invoice.total() {
             let paid = invoice.clone();
             invoice.paid_with = None;
             self.distribute(grid, &paid, -1, &paid.lines);
+        }
+    }
+
+    /// Counts each buyer's refunds due towards their open invoices, oldest first.
+    pub(super) fn set_off_refunds(&mut self, grid: &mut Driver) {
+        let mut places: Vec<_> = (0..self.invoices.len()).collect();
+        places.sort_by_key(|place| self.invoices[*place].number);
+        for &from in &places {
+            for &to in &places {
+                let (source, target) = (&self.invoices[from], &self.invoices[to]);
+                if source.refund_due > 0 && source.buyer == target.buyer && target.is_open() {
+                    let cents = source.refund_due.min(target.total() - target.recorded);
+                    self.invoices[from].refund_due -= cents;
+                    self.invoices[to].recorded += cents;
+                    self.reconcile(grid, to);
+                }
+            }
         }
     }
 
@@ -254,15 +282,19 @@ impl Office {
         };
         let invoice = self.invoices[place].clone();
         let (is_open, due) = (invoice.is_open(), invoice.total() - invoice.recorded);
+        let refundable = invoice.recorded - invoice.goodwill;
         match grid.below(12) {
             0 | 1 if is_open && invoice.recorded == 0 => self.pay_online(grid, place),
             2 | 3 if is_open => self.record(grid, place, due, None),
             4 if is_open && due > 1 => self.record(grid, place, due / 2, None),
+            4 if !is_open && refundable > 500 && invoice.refund_due == 0 => {
+                self.record(grid, place, -500, Some("is_refund"))
+            }
             5 if invoice.refund_due > 0 => {
                 self.record(grid, place, -invoice.refund_due, Some("is_refund"))
             }
-            5 | 6 if invoice.recorded > 0 && invoice.refund_due == 0 => {
-                self.record(grid, place, -invoice.recorded, Some("is_reversal"))
+            5 | 6 if refundable > 0 && invoice.refund_due == 0 => {
+                self.record(grid, place, -refundable, Some("is_reversal"))
             }
             7 if is_open => self.exempt(grid, invoice.buyer),
             8 if !invoice.lines.is_empty() => {
@@ -313,6 +345,10 @@ impl Office {
         let fields = json!({"number": invoice.number, "amount": euros(cents.abs()), "method": "bank_transfer",
             "is_refund": flag == Some("is_refund"), "is_reversal": flag == Some("is_reversal")});
         match flag {
+            Some("is_refund") if invoice.refund_due == 0 => {
+                invoice.goodwill -= cents;
+                grid.post("sale_earned", None, ("escrow", "fees"), cents);
+            }
             Some("is_refund") => invoice.refund_due += cents,
             _ => invoice.recorded += cents,
         }
@@ -402,7 +438,8 @@ impl Office {
                 ..
             } = *invoice;
             books
-                .money("recorded", recorded + refund_due)
+                .money("recorded", recorded + refund_due - invoice.goodwill)
+                .money("fees", -invoice.goodwill)
                 .money("refund_due", refund_due)
                 .money("escrow", refund_due);
             if invoice.is_open() {

@@ -71,6 +71,7 @@ impl Sale {
             0 | 1 => self.change_result(grid),
             _ => self.office.step(grid),
         }
+        self.office.set_off_refunds(grid);
     }
 
     fn bid(&mut self, grid: &mut Driver) {
@@ -206,18 +207,14 @@ impl Sale {
             bids.collect(),
         );
         for lot in &self.lots {
-            lot.expect(
-                expected,
-                sale_id,
-                self.office.was_ever_paid(lot.terms.number),
-            );
+            lot.expect(expected, sale_id, self.office.has_known_account(&lot.terms));
         }
         self.office.expect(expected);
     }
 }
 
 impl Lot {
-    fn expect(&self, expected: &mut Expected, sale_id: Uuid, was_ever_paid: bool) {
+    fn expect(&self, expected: &mut Expected, sale_id: Uuid, has_known_account: bool) {
         let Self { terms, bidding, .. } = self;
         let status @ (state, lead) = self.result.unwrap_or_else(|| bidding.status(false));
         let key =
@@ -261,7 +258,7 @@ impl Lot {
             .add("sold", sold.is_some())
             .money("hammer", hammer)
             .money("awaited", hammer);
-        if terms.account < CONSIGNORS || was_ever_paid {
+        if terms.account < CONSIGNORS || has_known_account {
             let row = expected.row(
                 "consignor_accounts",
                 json!({"sale_id": sale_id, "consignor": terms.account + 1}),
