@@ -1,4 +1,4 @@
-//! The parts that all invoices share: number series, parties, percentages, and the tax included in a price.
+//! The parts that all invoices share: number series, parties, payment methods, percentages, and the tax included in a price.
 
 use std::fmt;
 
@@ -24,6 +24,33 @@ pub(crate) fn with_series(prefix: &str, series: Option<&str>) -> String {
     match series {
         Some(series) => format!("{prefix}-{series}"),
         None => prefix.to_owned(),
+    }
+}
+
+/// A way to pay that the staff records by hand.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentMethod {
+    /// A bank transfer.
+    #[default]
+    BankTransfer,
+    /// Cash at the counter.
+    Cash,
+    /// A cheque.
+    Cheque,
+    /// A card terminal that is not connected to the grid.
+    CardTerminal,
+}
+
+impl PaymentMethod {
+    /// Its name in JSON.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::BankTransfer => "bank_transfer",
+            Self::Cash => "cash",
+            Self::Cheque => "cheque",
+            Self::CardTerminal => "card_terminal",
+        }
     }
 }
 

@@ -233,6 +233,7 @@ impl Life {
             .into(),
             4..9 => RetryRefunds { event_id, order_id }.into(),
             9..12 => SettleRefund {
+                method: None,
                 is_reversal: false,
                 event_id,
                 order_id,

@@ -25,6 +25,7 @@ fn refund(number: u128, (stage, detail): (RefundStage, Option<RefundDetail>)) ->
         provider_reference: None,
         request: None,
         is_partial: false,
+        bookings: Vec::new(),
         series: None,
     }
 }

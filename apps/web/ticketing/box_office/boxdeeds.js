@@ -3,6 +3,7 @@
 /** @import { HallPicker } from "../hall/hallpicker.js" */
 import { followHall, isToBeHad, newHall, placeName, typedLabel } from "./boxhall.js";
 import { ask, done, eventId, order as command, stand } from "./boxstand.js";
+import { PAYMENT_METHODS } from "../../auctions/documents.js";
 import { save } from "../../common/download.js";
 import { choiceField, moneyField, textField } from "../../common/fields.js";
 import { t } from "../../common/language.js";
@@ -193,13 +194,17 @@ export function sendMoneyAgain({ order_id, total }, refunds) {
 }
 
 /** Marks a refund as paid by other means, which stops the automatic refund. @param {Order} order @param {Refund} refund */
-export function settle({ order_id }, { refund_id, money: owed }) {
+export function settle({ order_id, counter }, { refund_id, money: owed }) {
+  const usual = /** @type {const} */ ({ online: "bank_transfer", cash: "cash", terminal: "card_terminal" })[counter?.way ?? "online"];
+  const method = choiceField("refund-method", t("Payment method"), usual, PAYMENT_METHODS);
   return askFirst({
     title: t("Mark as refunded?"),
     text: t("Confirm that you have paid {money} to the buyer yourself, for example in cash or by bank transfer. The automatic refund stops, and the buyer sees it as completed.", { money: money(owed) }),
+    parts: [method.element],
     yes: t("Mark as refunded"),
     deed: async () => {
-      await command("/v1/sales/settle-refund", { order_id, refund_id });
+      // A grid that is being upgraded does not know the field yet.
+      await command("/v1/sales/settle-refund", { order_id, refund_id, ...(method.needed() === usual ? {} : { method: method.needed() }) });
       done(t("Marked as refunded: {money}.", { money: money(owed) }));
     },
   });

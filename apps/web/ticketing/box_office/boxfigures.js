@@ -4,7 +4,7 @@ import { queueFigures, readQueue } from "./boxqueue.js";
 import { ask, dayAndTime, figure, number, redraw, stand } from "./boxstand.js";
 import { barChart, spanChart } from "../../common/chart.js";
 import { locale, t } from "../../common/language.js";
-import { less, show as money } from "../../common/money.js";
+import { less, show as money, sum as total } from "../../common/money.js";
 import { at } from "../../common/page.js";
 import { exactly } from "../../common/times.js";
 
@@ -37,17 +37,23 @@ function shares(sums) {
   return sums.map(({ amount }) => [Number(amount) / largest]);
 }
 
+/** As in the reports, the free seats of a draft or a cancelled event are not available. */
+const isForSale = () => !stand.rules.cancelled && !stand.office.show.draft;
+
 /** @param {EventFigures} figures */
-function charts({ sections, groups, ways, sales, doors }) {
+function charts({ sections, groups, ways, sales, doors, settlement: { by_shops: shops } }) {
   const bySection = sections.map(({ name, sold, held, held_back: kept, available, takings }) => ({
     name,
     shares: [sold, held, kept, available].map((count) => count / (sold + held + kept + available)),
-    cells: [number(sold), number(available), money(takings)],
+    cells: [number(sold), number(isForSale() ? available : 0), money(takings)],
   }));
   const ofGroups = shares(groups.map(({ takings }) => takings));
   const byGroup = groups.map(({ group, tickets, takings }, place) => ({ name: group ?? t("Full price"), shares: ofGroups[place], cells: [number(tickets), money(takings)] }));
-  const kept = ways.map(({ paid, gone_back: back }) => less(paid, back));
+  const kept = [...ways.map(({ paid, gone_back: back }) => less(paid, back)), shops];
   const byWay = ways.map(({ way, orders }, place) => ({ name: WAYS[way], shares: shares(kept)[place], cells: [number(orders), money(kept[place])] }));
+  if (Number(shops.amount) !== 0) {
+    byWay.push({ name: t("Sold and collected by resellers"), shares: shares(kept)[ways.length], cells: ["", money(shops)] });
+  }
   const every = (/** @type {FiguresOverTime} */ { span_seconds: seconds }) => t("Per {time}", { time: exactly(seconds) });
   return [
     spanChart(t("Sales over time"), [every(sales), t("Tickets"), t("Paid")], withoutGaps(sales), number),
@@ -66,14 +72,15 @@ function charts({ sections, groups, ways, sales, doors }) {
 /** @param {EventFigures} figures */
 function tiles({ sections, let_in: letIn, being_paid: paying, settlement }) {
   const all = (/** @type {"sold" | "held" | "available" | "held_back"} */ what) => sections.reduce((sum, section) => sum + section[what], 0);
+  const available = isForSale() ? all("available") : 0;
   const share = (/** @type {number} */ part, /** @type {number} */ whole) =>
     whole > 0 ? t("{share} of {all}", { share: (part / whole).toLocaleString(locale, { style: "percent" }), all: number(whole) }) : "";
   return [
-    figure(t("Revenue"), money(less(settlement.paid, settlement.gone_back)), t("Refunded: {money}", { money: money(settlement.gone_back) })),
+    figure(t("Revenue"), money(less(total([settlement.paid, settlement.by_shops]) ?? settlement.paid, settlement.gone_back)), t("Refunded: {money}", { money: money(settlement.gone_back) })),
     figure(t("Organiser's share"), money(settlement.for_host)),
-    figure(t("Tickets sold"), number(all("sold")), share(all("sold"), all("sold") + all("held") + all("available") + all("held_back"))),
+    figure(t("Tickets sold"), number(all("sold")), share(all("sold"), all("sold") + all("held") + available)),
     figure(t("In baskets"), number(all("held")), t("Pending payments: {number}", { number: number(paying) })),
-    figure(t("Available"), number(all("available")), t("Blocked: {number}", { number: number(all("held_back")) })),
+    figure(t("Available"), number(available), t("Blocked: {number}", { number: number(all("held_back")) })),
     figure(t("Checked in"), number(letIn), share(letIn, all("sold"))),
   ];
 }
@@ -83,7 +90,7 @@ export async function lookAtFigures() {
   /** @type {EventFigures} */
   const figures = await ask("/v1/shows/figures");
   const queue = await reading;
-  redraw(at("figures"), [figures, queue], () => [...tiles(figures), ...queueFigures(queue)]);
-  redraw(at("sale-charts"), [figures, stand.event.time_zone], () => charts(figures));
+  redraw(at("figures"), [figures, queue, isForSale()], () => [...tiles(figures), ...queueFigures(queue)]);
+  redraw(at("sale-charts"), [figures, stand.event.time_zone, isForSale()], () => charts(figures));
   at("figures").ariaBusy = "false";
 }

@@ -112,6 +112,7 @@ fn order_command(
                 refund_id,
                 is_settled,
             }) if is_settled || random.chance(50) => OrderCommand::SettleRefund(SettleRefund {
+                method: None,
                 is_reversal: is_settled,
                 event_id,
                 order_id,

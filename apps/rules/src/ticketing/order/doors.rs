@@ -6,12 +6,13 @@ use super::messages::{
     Admission, Change, CheckIn, CheckedIn, DOOR_BYTES_MAX, Done, Rejection, UndoCheckIn,
 };
 use super::space::{OrderSpace, check_text, invalid, keeps_terms, tracks_payments};
-use super::state::admission_bytes;
+use super::state::{EventState, admission_bytes};
 use crate::common::named::Named;
 use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::moment::Moment;
+use crate::ticketing::box_office::BoxOfficeSpace;
 use crate::ticketing::on_sale::OnSales;
 
 impl OrderSpace {
@@ -20,6 +21,21 @@ impl OrderSpace {
         let number = *self.indexes.get(&event_id)?.admitted.get(&ticket_id)?;
         let Named(admission) = self.event(event_id)?.admissions.get(number as usize)?;
         Some(admission.clone())
+    }
+
+    /// When the valid tickets were checked in. Tickets that have ended since do not count.
+    pub(super) fn check_in_times(
+        &self,
+        box_office: &BoxOfficeSpace,
+        event_id: EventId,
+    ) -> impl Iterator<Item = Moment> {
+        let event = self.event(event_id).into_iter();
+        event
+            .flat_map(EventState::valid_admissions)
+            .filter_map(move |(_, admission)| {
+                let ticket = box_office.ticket(event_id, &admission.seat, admission.ticket_id);
+                ticket.map(|_| admission.at)
+            })
     }
 
     /// Rejects a ticket whose payment was refunded or is disputed. Tickets of external shops have no order, and pass.

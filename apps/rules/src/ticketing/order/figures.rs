@@ -6,11 +6,10 @@ use grid_core::Timestamp;
 
 use super::model::{Order, Stage};
 use super::space::OrderSpace;
-use super::state::EventState;
 use crate::ids::EventId;
 use crate::money::Money;
 use crate::payments::billing::{part, within};
-use crate::ticketing::box_office::NewEvent;
+use crate::ticketing::box_office::{BoxOfficeSpace, NewEvent};
 use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::show::views::{
     EventFigures, FiguresOverTime, GroupFigures, HostSettlement, IntervalFigures, PaidBy,
@@ -96,6 +95,7 @@ impl OrderSpace {
 
     pub(crate) fn figures(
         &self,
+        box_office: &BoxOfficeSpace,
         terms: &NewEvent,
         settings: &ShowSettings,
         (sections, groups): (Vec<SectionFigures>, Vec<GroupFigures>),
@@ -132,11 +132,10 @@ impl OrderSpace {
                 )
             })
             .collect();
-        let admissions = self
-            .event(event_id)
-            .into_iter()
-            .flat_map(EventState::valid_admissions);
-        let doors: Vec<_> = admissions.map(|(_, one)| (one.at.0, 1, None)).collect();
+        let doors: Vec<_> = self
+            .check_in_times(box_office, event_id)
+            .map(|at| (at.0, 1, None))
+            .collect();
         let newest = self
             .event_orders(event_id)
             .next_back()

@@ -14,11 +14,12 @@ use crate::common::requests::commands;
 use crate::domain::message;
 use crate::feature_level::{
     LEVEL_CHECKOUT_QUEUE, LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_ORDERS, LEVEL_PAYMENT_TRACKING,
-    LEVEL_REPAIRS, LEVEL_TICKET_DELIVERY,
+    LEVEL_RECOVERY, LEVEL_REPAIRS, LEVEL_TICKET_DELIVERY,
 };
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
+use crate::payments::billing::PaymentMethod;
 use crate::ticketing::box_office::messages as box_office;
 use crate::ticketing::show::model::{SeatGroup, SeatPrice};
 use crate::ticketing::show::schedule::DateShift;
@@ -45,6 +46,8 @@ pub const ZONE_BYTES_MAX: usize = 64;
 pub const REASON_BYTES_MAX: usize = 1_000;
 /// The most partial refunds of one order.
 pub const PARTIAL_REFUNDS_MAX: usize = 10;
+/// How often the manual payment of one refund can be reversed.
+pub const REFUND_REVERSALS_MAX: usize = 5;
 
 /// Start paying for held seats. The hold is extended by five minutes, once, and by the wait for the payment page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -99,7 +102,7 @@ pub struct ReturnTickets {
     /// The tickets to return. Defaults to all tickets of the order that the caller may return.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tickets: Option<Vec<TicketId>>,
-    /// Whether to refund into the buyer's wallet instead of the original payment method.
+    /// Whether to refund into the buyer's wallet instead of the original payment method. Not for orders that were paid at the counter.
     #[serde(default, skip_serializing_if = "is_default")]
     pub to_wallet: bool,
 }
@@ -253,6 +256,9 @@ pub struct SettleRefund {
     pub order_id: HoldId,
     /// The ID of the refund.
     pub refund_id: Uuid,
+    /// How the caller paid it. Defaults to the method of a counter sale, and otherwise to a bank transfer. Omit it for a reversal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub method: Option<PaymentMethod>,
     /// Reverses such a record, which was made by mistake. The refund is owed again.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_reversal: bool,
@@ -452,6 +458,7 @@ impl message::Command for OrderCommand {
             Self::RefundOrder(_) | Self::Reschedule(_) => LEVEL_ORDER_TERMS,
             Self::UndoLetIn(_) | Self::SetTimeZone(_) => LEVEL_TICKET_DELIVERY,
             Self::Move(request) if request.time_zone.is_some() => LEVEL_TICKET_DELIVERY,
+            Self::SettleRefund(request) if request.method.is_some() => LEVEL_RECOVERY,
             Self::SettleRefund(request) if request.is_reversal => LEVEL_REPAIRS,
             Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => LEVEL_PAYMENT_TRACKING,
             Self::Checkout(request) if request.from_wallet.is_some() => LEVEL_PAYMENT_TRACKING,

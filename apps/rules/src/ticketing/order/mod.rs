@@ -40,6 +40,7 @@ mod gift_transfers;
 mod holders;
 mod late_payments;
 pub(crate) mod mails;
+mod manual_refunds;
 pub(crate) mod messages;
 mod model;
 mod partial_refunds;

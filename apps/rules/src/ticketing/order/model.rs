@@ -8,6 +8,7 @@ use crate::common::named::is_default;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
+use crate::payments::billing::PaymentMethod;
 use crate::payments::payment::DisputeState;
 use crate::ticketing::show::views::PaidBy;
 
@@ -329,9 +330,26 @@ pub struct Refund {
     /// Whether the staff refunded an amount and left the tickets valid.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_partial: bool,
+    /// The bookings of `settle_refund`, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bookings: Vec<RefundBooking>,
     /// The number series of the refund's credit note, if the grid was restored before the refund.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub series: Option<String>,
+}
+
+/// The staff's record that they paid a refund by hand, or its reversal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RefundBooking {
+    /// When it was booked.
+    pub at: Moment,
+    /// The user who booked it.
+    pub by: UserId,
+    /// How the money was paid.
+    pub method: PaymentMethod,
+    /// Whether it cancels the booking before it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
 }
 
 /// Further details of a refund's status.

@@ -15,9 +15,9 @@ use uuid::Uuid;
 
 use super::checkout::{enqueue_job, send_to_wallet};
 use super::holders::notify_of_end;
-use super::messages::{Done, Rejection, SettleRefund};
+use super::messages::{Done, Rejection};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
-use super::space::{OrderSpace, check_capacity, invalid, tracks_payments};
+use super::space::{OrderSpace, check_capacity, tracks_payments};
 use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_SPLIT_PAYMENT_REVERSAL};
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
@@ -52,6 +52,7 @@ fn new_refund(
         provider_reference: None,
         request: None,
         is_partial: false,
+        bookings: Vec::new(),
         series: current_series(context),
     }
 }
@@ -244,48 +245,6 @@ impl OrderSpace {
                 self.send_refund(context, &order, &refund, None);
             }
         }
-        self.store(context, number, &order);
-        Ok(Done::Order(Box::new(order)))
-    }
-
-    /// Records that staff paid a failed refund to the buyer by other means, or reverses that record.
-    pub(super) fn settle_refund(
-        &mut self,
-        context: Context,
-        command: SettleRefund,
-    ) -> Result<Done, Rejection> {
-        let known = self.order(command.event_id, command.order_id);
-        let (number, order) = known.ok_or(Rejection::NotFound {})?;
-        if !context.may_request() {
-            return Err(Rejection::Busy {});
-        }
-        let mut order = order.clone();
-        let mut refunds = order.refunds.iter_mut();
-        let refund = refunds.find(|refund| refund.refund_id == command.refund_id);
-        let refund = refund.ok_or(Rejection::NotFound {})?;
-        let is_settled = refund.detail == Some(RefundDetail::ByHand);
-        (refund.stage, refund.detail) = match (command.is_reversal, is_settled) {
-            (false, true) => return Ok(Done::Order(Box::new(order))),
-            (false, false) if refund.stage == RefundStage::Failed => {
-                (RefundStage::Sent, Some(RefundDetail::ByHand))
-            }
-            (false, false) => return Err(invalid("refund_id: one that has failed")),
-            (true, true) if order.counter.is_some() => {
-                (RefundStage::Failed, Some(RefundDetail::AtCounter))
-            }
-            (true, true) => (
-                RefundStage::Failed,
-                order
-                    .payment_reference
-                    .is_none()
-                    .then_some(RefundDetail::ToWallet),
-            ),
-            (true, false) => {
-                return Err(invalid(
-                    "refund_id: one that was recorded as paid by other means",
-                ));
-            }
-        };
         self.store(context, number, &order);
         Ok(Done::Order(Box::new(order)))
     }

@@ -4,6 +4,7 @@ use super::holders::{end_mail_kind, ended, notify_holder, notify_of_end, seats_m
 use super::messages::{Done, Rejection, ReturnTickets, TicketsReturned};
 use super::model::{ForRequest, Order, OrderTicket, Stage};
 use super::space::{OrderSpace, check_capacity, invalid, keeps_terms, tracks_payments};
+use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{TicketId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::TicketEnd;
@@ -39,6 +40,13 @@ impl OrderSpace {
         }
         if command.to_wallet && !acts_for_payer {
             return Err(invalid("to_wallet: only for the order's buyer; omit it"));
+        }
+        // The organiser has the money, and the buyer may be anonymous.
+        if command.to_wallet && order.counter.is_some() && context.feature_level() >= LEVEL_RECOVERY
+        {
+            return Err(invalid(
+                "to_wallet: an order that was paid at the counter is refunded there; omit it",
+            ));
         }
         if order.is_disputed() {
             return Err(Rejection::PaymentDisputed {});

@@ -171,7 +171,7 @@ impl OrderSpace {
             OrderCommand::CheckPayment(args) => self.check_payment(context, args),
             OrderCommand::SetPace(args) => Ok(self.set_pace(context.now(), sales, args)),
             OrderCommand::Leave(args) => self.release_seats(context, sales, by, args),
-            OrderCommand::SettleRefund(args) => self.settle_refund(context, args),
+            OrderCommand::SettleRefund(args) => self.settle_refund(context, by, args),
             OrderCommand::SetPayments(args) => self.set_payments(context, args),
             OrderCommand::ChoosePrices(args) => self.choose_prices(context, sales, by, &args),
             OrderCommand::SellAtCounter(args) => self.sell_at_counter(context, sales, by, &args),

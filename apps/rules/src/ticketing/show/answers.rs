@@ -63,7 +63,7 @@ pub(super) fn figures(
     check_right(events, event_id, by, Right::Figures)?;
     let (terms, settings) = events.settings(event_id).ok_or_else(event_not_found)?;
     let seats = events.seat_figures(event_id).ok_or_else(event_not_found)?;
-    Ok(orders.figures(terms, settings, seats))
+    Ok(orders.figures(events, terms, settings, seats))
 }
 
 pub(super) fn lines(

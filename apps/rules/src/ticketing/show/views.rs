@@ -402,7 +402,7 @@ pub struct EventFigures {
     pub sales: FiguresOverTime,
     /// Check-ins over time.
     pub doors: FiguresOverTime,
-    /// The total number of check-ins.
+    /// The number of valid tickets that are checked in.
     pub let_in: u32,
     /// The number of orders that can still be paid.
     pub being_paid: u32,

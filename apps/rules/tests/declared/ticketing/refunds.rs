@@ -386,6 +386,7 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
     );
     let refund_id = current_order(&mut grid, order_id).refunds[0].refund_id;
     let settle = SettleRefund {
+        method: None,
         event_id,
         order_id,
         refund_id,
@@ -396,6 +397,13 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
     execute(&mut grid, host(), settle);
     let by_hand = (RefundStage::Sent, Some(RefundDetail::ByHand));
     assert_eq!(refund_status(&mut grid, &order), by_hand);
+
+    let in_cash = SettleRefund {
+        method: Some(app_rules::payments::billing::PaymentMethod::Cash),
+        ..settle
+    };
+    let paid_twice = rejection_of(grid.submit(host(), in_cash.into()));
+    assert!(paid_twice.to_string().contains("already paid"));
 
     let reversal = SettleRefund {
         is_reversal: true,

@@ -207,6 +207,9 @@ fn check_ins_survive_a_delay_and_lapse_with_a_new_date() {
     let figures = hall.query::<EventFiguresQuery>(host(), json!({}));
     assert_eq!(figures["let_in"], 1);
     assert_eq!(hall.return_all(user(1), &order), Ok(euros(50)));
+    assert_eq!(hall.return_all(host(), &order), Ok(euros(50)));
+    let figures = hall.query::<EventFiguresQuery>(host(), json!({}));
+    assert_eq!(figures["let_in"], 0, "the ticket is cancelled");
 }
 
 #[test]

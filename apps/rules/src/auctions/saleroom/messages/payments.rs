@@ -9,21 +9,7 @@ use crate::common::named::is_default;
 use crate::ids::UserId;
 use crate::moment::Moment;
 use crate::money::Money;
-
-/// A way to pay that the staff records by hand.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum PaymentMethod {
-    /// A bank transfer.
-    #[default]
-    BankTransfer,
-    /// Cash at the counter.
-    Cash,
-    /// A cheque.
-    Cheque,
-    /// The auction house's own card terminal.
-    CardTerminal,
-}
+pub use crate::payments::billing::PaymentMethod;
 
 /// The payment that completed an invoice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
