@@ -24,6 +24,7 @@ macro_rules! domains {
                 message SaleMoney(wallet::SaleMoney) => on_sale_message(),
                 job Wallet(payment::Task) => finish_payment(),
                 record Wallet(wallet::BalanceRecord),
+                record WalletOwner(wallet::WalletOwner),
             }
             rates: RatesSpace = Rates {
                 command rates::SetRates => set() -> rates::Rates | rates::Rejection,
@@ -45,10 +46,10 @@ macro_rules! domains {
                 due next_deadline => fire_next(sales),
             }
             people: PersonSpace = Person {
-                command person::Command => apply(desks, gifts) -> person::PersonSaved | person::Rejection,
+                command person::Command => apply(desks, gifts, wallets) -> person::PersonSaved | person::Rejection,
                 query person::Query => query(handles, gifts) -> person::Answer,
                 change person::Change,
-                message Person(person::Notice) => deliver(desks, gifts),
+                message Person(person::Notice) => deliver(desks, gifts, wallets),
                 job Mail(person::Mail) => finish_mail(),
                 job Push(person::Push) => finish_push(),
             }

@@ -40,6 +40,8 @@ const REASONS = {
   topped_up: t("Top-up"),
   withdrawal_held: t("Reserved"),
   withdrawn: t("Withdrawal"),
+  withdrawal_recorded: t("Paid out"),
+  withdrawal_reversed: t("Reversed"),
   withdrawal_returned: t("Returned"),
   exchanged: t("Currency exchange"),
   gift_held: t("Reserved for a transfer"),
@@ -145,13 +147,15 @@ function row(entry) {
   const sale = saleLink(entry);
   const isLoss = change.amount.startsWith("-");
   const number = `${other?.slice(0, 8)}…`;
+  // These name the manager and the method, for the operator's books.
+  const isManual = movement === "withdrawal_recorded" || movement === "withdrawal_reversed";
   const who = other && !sale && (isLoss ? t("to {number}", { number }) : t("from {number}", { number }));
   return make(
     "li",
     {},
     make("span", { class: "who" }, REASONS[movement]),
     make("span", { class: `amount ${isLoss ? "" : "gain"}` }, `${isLoss ? "" : "+"}${money(change)}`),
-    make("span", { class: "hint note" }, [who, note, moment(time, grid.serverNow())].filter(Boolean).join(" · ")),
+    make("span", { class: "hint note" }, [...(isManual ? [] : [who, note]), moment(time, grid.serverNow())].filter(Boolean).join(" · ")),
     sale,
     askAbout(movement_id),
   );

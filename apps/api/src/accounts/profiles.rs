@@ -10,6 +10,8 @@ use app_api_core::calls::{
 use app_rules::accounts::person::{
     self, ConfirmMail, ForgetPerson, GiveConsent, Person, PersonQuery, PersonSaved, Subject,
 };
+use app_rules::{LEVEL_RECOVERY, UserId};
+use gateway::Failure;
 use gateway::calls::Permission::{LoggedIn, Owner, Staff};
 use gateway::calls::{Call, CallContext};
 use gateway::quotas::{Meter, Quota};
@@ -18,6 +20,7 @@ use serde::Deserialize;
 
 use super::{codes, guests, managers, personal_data, profile, sessions, store};
 use crate::auctions::bidders;
+use crate::payments::wallets;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
@@ -94,6 +97,24 @@ async fn confirm_mail(
     Ok(done)
 }
 
+/// Merged user IDs are erased with their account, whose partition cannot see their wallets.
+async fn check_merged_wallets(context: CallContext<'_>, merged: &[UserId]) -> Result<(), Failure> {
+    let grid = context.grid();
+    if grid.client.feature_level() < LEVEL_RECOVERY {
+        return Ok(());
+    }
+    for &user in merged {
+        let all = wallets::of(grid, user).await?.wallets;
+        let has_money = all
+            .iter()
+            .any(|wallet| wallet.balance.available.minor > 0 || wallet.balance.held.minor > 0);
+        if has_money && store::account(grid, user).await?.is_none() {
+            return Err(store::refused(person::Rejection::WalletNotEmpty {}));
+        }
+    }
+    Ok(())
+}
+
 /// Erasing an account needs a recent login or a manager, and revokes the account's tokens.
 async fn forget_person(
     context: CallContext<'_>,
@@ -106,6 +127,7 @@ async fn forget_person(
     let is_own_request = user == caller.user && !(caller.is_manager && sent.user.is_some());
     if let Some(account) = account.as_ref().filter(|_| is_own_request) {
         sessions::fresh_session(&caller, account)?;
+        Box::pin(check_merged_wallets(context, &account.moved_in)).await?;
     }
     if let Some(account) = &account
         && (user == caller.user || caller.is_manager)

@@ -5,14 +5,14 @@ use app_api_core::{AppGrid, ContextExt, CoreExt};
 use app_rules::accounts::person::{self, SetPerson};
 use app_rules::auctions::reputation::{self, CarryMarks, MarkKind, Reputation, ReputationCounts};
 use app_rules::auctions::saleroom::{self, Answer, Enrol, Paddle, QueryKind, RegisterToBid};
-use app_rules::domains::{self, Command, DomainQuery};
-use app_rules::payments::wallet;
+use app_rules::domains::{self, Command};
 use app_rules::{LEVEL_CONSIGNMENT, UserId};
 use gateway::calls::CallContext;
 use gateway::{Failure, Shared};
 use uuid::Uuid;
 
 use crate::accounts::{profile, store};
+use crate::payments::wallets;
 
 async fn reputation(grid: &AppGrid, owner: Uuid) -> Result<Reputation, Failure> {
     let user = UserId(owner);
@@ -127,12 +127,7 @@ pub(crate) async fn prepare_erasure(context: CallContext<'_>, user: UserId) -> R
         _ => None,
     });
     let sales = sales.await?.list;
-    let query = DomainQuery::Wallet(wallet::Query::Wallets { user });
-    let domains::Answer::Wallet(wallet::Answer::Wallets(own)) =
-        calls::read(grid, user.0, query).await?
-    else {
-        return Err(Failure::unexpected("expected wallets"));
-    };
+    let own = wallets::of(grid, user).await?;
     if !sales.is_empty() || own.wallets.iter().any(|wallet| wallet.owed.is_some()) {
         return Err(store::refused(person::Rejection::ObligationsOpen { sales }));
     }

@@ -1,16 +1,17 @@
 //! Calls for wallets and exchange rates.
 
-use app_api_core::ContextExt;
 use app_api_core::calls::{
     self, DomainResult, as_caller, basic_command, command, command_with, fingerprint_of, own_query,
 };
 use app_api_core::payments::features;
+use app_api_core::{AppGrid, ContextExt};
 use app_rules::domains::{Answer, Command, DomainQuery};
 use app_rules::payments::rates::{self, Rates, SetRates};
 use app_rules::payments::wallet::{
-    self, EndPayment, Exchange, Moved, Payment, Quoted, TopUp, Transfer, Wallets, Withdraw,
+    self, EndPayment, Exchange, Moved, Payment, Quoted, RecordWithdrawal, TopUp, Transfer, Wallets,
+    Withdraw,
 };
-use app_rules::{LEVEL_PAYMENT_TRACKING, Money};
+use app_rules::{LEVEL_PAYMENT_TRACKING, Money, UserId};
 use gateway::Failure;
 use gateway::calls::Permission::{LoggedIn, Public, Staff};
 use gateway::calls::{Call, CallContext};
@@ -30,6 +31,11 @@ pub(crate) fn calls() -> Vec<Call> {
         basic_command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment").draining(),
         command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", LoggedIn)
             .quota(Quota::Each(Meter::Payments)),
+        command::<RecordWithdrawal, Moved>(
+            "record_withdrawal",
+            "/v1/wallets/record-withdrawal",
+            Staff,
+        ),
         command_with("quote", "/v1/wallets/quote", LoggedIn, quote)
             .quota(Quota::Each(Meter::Records)),
         command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", LoggedIn)
@@ -37,6 +43,14 @@ pub(crate) fn calls() -> Vec<Call> {
         own_query::<Rates>("rates", "/v1/rates", Public, |_| DomainQuery::Rates),
         command_with("set_rates", "/v1/rates", Staff, set_rates),
     ]
+}
+
+pub(crate) async fn of(grid: &AppGrid, user: UserId) -> Result<Wallets, Failure> {
+    let query = DomainQuery::Wallet(wallet::Query::Wallets { user });
+    match calls::read(grid, user.0, query).await? {
+        Answer::Wallet(wallet::Answer::Wallets(wallets)) => Ok(wallets),
+        _ => Err(Failure::unexpected("expected wallets")),
+    }
 }
 
 async fn set_rates(context: CallContext<'_>, (): (), mut sent: SetRates) -> DomainResult<Rates> {

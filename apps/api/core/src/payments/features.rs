@@ -37,7 +37,9 @@ pub fn check(shared: &Shared, command: &Command) -> Result<(), Failure> {
             return Err(Failure::new(ErrorCode::Forbidden, text));
         }
         wallet::Command::Withdraw(_) => (offered.withdrawals, "paying money out of wallets"),
-        wallet::Command::TopUp(_) | wallet::Command::EndPayment(_) => return Ok(()),
+        wallet::Command::TopUp(_)
+        | wallet::Command::EndPayment(_)
+        | wallet::Command::RecordWithdrawal(_) => return Ok(()),
     })
 }
 

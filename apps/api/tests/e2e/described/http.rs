@@ -87,7 +87,20 @@ impl ApiTester<'_> {
         };
         self.request(Method::GET, "/v1/person/data", &[], by_manager, 200)
             .await;
-        self.post("/v1/person/forget", &[], with(1, json!({})))
+        let path = "/v1/person/forget";
+        let rejected = self
+            .request(Method::POST, path, &[], with(1, json!({})), 409)
+            .await;
+        assert_eq!(rejected["code"], "wallet_not_empty");
+        let as_manager = |body| TestRequest {
+            roles: "manager",
+            ..with(9, body)
+        };
+        let dollar = json!({"amount": "1.00", "currency": "USD"});
+        let payout = json!({"user": person(1), "money": dollar, "method": "cash"});
+        self.post("/v1/wallets/record-withdrawal", &[], as_manager(payout))
+            .await;
+        self.post(path, &[], as_manager(json!({"user": person(1)})))
             .await;
         let link = unsubscribe_link(self.grid, person(1)).await;
         let (_, query) = link.split_once('?').expect("signed");

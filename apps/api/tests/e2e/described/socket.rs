@@ -409,6 +409,9 @@ impl SchemaChecker {
             .await;
         let money = json!({"money": euros("5.00")});
         self.send(&mut client, call("withdraw", money)).await;
+        let payout = json!({"user": person(1), "money": euros("1.00"), "method": "cash"});
+        self.send(&mut client, call("record_withdrawal", payout))
+            .await;
         let money = json!({"money": euros("7.00")});
         let begun = json!({"type": "top_up", "key": "again", "data": money});
         let begun = self.send(&mut client, begun).await;

@@ -11,7 +11,7 @@ use super::messages::{
     AccountPart, Addressee, Answer, BacklogStatus, CODE_TRIES, CODE_TTL_MS, CONSENTS_MAX, Change,
     Command, Consent, Consented, EndLinks, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind,
     NAME_BYTES_MAX, Notice, OwnNotifications, PURPOSE_BYTES_MAX, Person, PersonChanged,
-    PersonForgotten, PersonSaved, Query, Rejection, SetPerson,
+    PersonSaved, Query, Rejection, SetPerson,
 };
 use super::state::{AccessCode, NewMail, StoredUser};
 use crate::accounts::gift::GiftSpace;
@@ -20,14 +20,16 @@ use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, bytes_in, restore_slot};
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
+use crate::domain::message::Command as _;
 use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Task, enqueue_job};
+use crate::payments::wallet::WalletSpace;
 
 /// All users of a partition.
 #[derive(Debug, Default)]
 pub struct PersonSpace {
-    slots: SlotMap<Entities<UserId, Named<StoredUser>>>,
+    pub(super) slots: SlotMap<Entities<UserId, Named<StoredUser>>>,
     pub(super) backlog: Backlog,
 }
 
@@ -134,18 +136,26 @@ impl PersonSpace {
         command: Command,
         desks: &mut DeskSpace,
         gifts: &mut GiftSpace,
+        wallets: &mut WalletSpace,
     ) -> Result<PersonSaved, Rejection> {
         let old_address = self
             .person(by.user)
             .and_then(StoredUser::link_address)
             .cloned();
+        let is_own = command.entity(by.user) == by.user.0;
         let erased = command.erased_user(by.user);
-        let done = self.execute(context, by, command)?;
+        let done = self.execute(context, by, command, wallets)?;
         if let Some(user) = erased {
             desks.forget(context, user);
             gifts.forget(user);
         }
         let stored = self.person(by.user);
+        if is_own
+            && erased.is_none()
+            && stored.is_some_and(|stored| stored.name.is_some() || stored.link_address().is_some())
+        {
+            wallets.set_erased(context, by.user, false);
+        }
         let has_moved = old_address.is_some()
             && stored.and_then(StoredUser::link_address) != old_address.as_ref();
         // Revoke the links sent to the old address, so that its reader loses access.
@@ -163,6 +173,7 @@ impl PersonSpace {
         notice: Notice,
         desks: &mut DeskSpace,
         gifts: &mut GiftSpace,
+        wallets: &mut WalletSpace,
     ) {
         let user = UserId(message.to);
         match notice {
@@ -170,7 +181,7 @@ impl PersonSpace {
             // This user ID has since got its own account, so it counts as a different person.
             Notice::Forget {} if self.account(user).is_some() => {}
             Notice::Forget {} => {
-                self.erase(context, user, UserId(message.from));
+                self.erase(context, user, UserId(message.from), wallets);
                 desks.forget(context, user);
                 gifts.forget(user);
             }
@@ -182,6 +193,7 @@ impl PersonSpace {
         context: Context,
         by: Actor,
         command: Command,
+        wallets: &mut WalletSpace,
     ) -> Result<PersonSaved, Rejection> {
         match command {
             Command::Set(command) => self.set(context, by.user, command),
@@ -196,7 +208,7 @@ impl PersonSpace {
                 Ok(PersonSaved::default())
             }
             Command::Consent(command) => self.consent(context, by.user, command),
-            Command::Forget(command) => self.forget(context, by, command.user),
+            Command::Forget(command) => self.forget(context, by, command.user, wallets),
             Command::Account(command) => self.apply_to_account(context, by.user, command),
             Command::ReadNews(read) => Ok(self.mark_notifications_read(by.user, read.up_to)),
             Command::SetPush(set) => Ok(self.set_push(context, by.user, set)),
@@ -470,40 +482,6 @@ impl PersonSpace {
         self.person_mut(user).consents = consents;
         context.emit(Change::Consented(Consented { user, consent }));
         Ok(PersonSaved::default())
-    }
-
-    fn forget(
-        &mut self,
-        context: Context,
-        by: Actor,
-        user: Option<UserId>,
-    ) -> Result<PersonSaved, Rejection> {
-        let user = user.unwrap_or(by.user);
-        if user != by.user && !by.is_manager {
-            return Err(Rejection::Forbidden {});
-        }
-        if self.account(user).is_some() && !context.may_request() {
-            return Err(Rejection::Busy {});
-        }
-        self.close_account(context, user);
-        self.erase(context, user, by.user);
-        Ok(PersonSaved::default())
-    }
-
-    fn erase(&mut self, context: Context, user: UserId, by: UserId) {
-        self.backlog.erase(user);
-        let keeps_counters = has_guest_mail(context);
-        let stored = self.person(user);
-        if let Some(stored) = stored.filter(|stored| !keeps_counters || !stored.is_erased()) {
-            // Keep the counters: otherwise erasure would reset the limit on codes and make old links valid again.
-            let counters = keeps_counters.then(|| stored.after_erasure());
-            let slot = self.slots.get_mut(Slot::of(user.0));
-            slot.remove(&user);
-            if let Some(counters) = counters {
-                self.store(user, counters);
-            }
-            context.emit(Change::Forgotten(PersonForgotten { user, by }));
-        }
     }
 
     pub(super) fn person(&self, user: UserId) -> Option<&StoredUser> {

@@ -33,7 +33,8 @@ pub enum Account {
     Tax,
     /// Debts to the operator, negated: of sellers for lots that were taken back, and of payers for chargebacks.
     Owed,
-    /// The money that auction houses have received by bank transfer or at the counter, less their payouts to sellers; negated.
+    /// The money that auction houses have received by bank transfer or at the counter, less manual payouts to sellers and from
+    /// wallets; negated.
     Bank,
     /// The proceeds that auction houses owe to sellers on their payout lists.
     Payable,

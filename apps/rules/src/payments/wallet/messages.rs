@@ -6,12 +6,14 @@ use uuid::Uuid;
 
 use super::books::Account;
 use super::exchange::Rate;
+use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
-use crate::feature_level::{LEVEL_DOMAINS, LEVEL_PAYMENT_TRACKING, LEVEL_SALEROOM};
+use crate::feature_level::{LEVEL_DOMAINS, LEVEL_PAYMENT_TRACKING, LEVEL_RECOVERY, LEVEL_SALEROOM};
 use crate::ids::{HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::{Currency, Money, code};
+use crate::payments::billing::PaymentMethod;
 
 /// The longest note of a transfer, in bytes.
 pub const NOTE_BYTES_MAX: usize = 140;
@@ -67,6 +69,21 @@ pub struct Withdraw {
     pub money: Money,
 }
 
+/// Record that the operator paid money out of a user's wallet by hand, for example by bank transfer. For managers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecordWithdrawal {
+    /// The wallet's owner, who may be erased.
+    pub user: UserId,
+    /// The amount paid out.
+    pub money: Money,
+    /// How it was paid.
+    pub method: PaymentMethod,
+    /// Reverses such a record, which was made by mistake. The amount returns to the wallet.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
+}
+
 /// Abandon a pending payment into the caller's wallet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -106,6 +123,7 @@ commands! {
         Quote(Quote),
         Exchange(Exchange),
         EndPayment(EndPayment),
+        RecordWithdrawal(RecordWithdrawal),
     }
 }
 
@@ -113,6 +131,7 @@ impl message::Command for Command {
     fn entity(&self, by: UserId) -> Uuid {
         match self {
             Self::Transfer(transfer) => transfer.from.unwrap_or(by).0,
+            Self::RecordWithdrawal(withdrawal) => withdrawal.user.0,
             _ => by.0,
         }
     }
@@ -120,6 +139,7 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         match self {
             Self::EndPayment(_) => LEVEL_PAYMENT_TRACKING,
+            Self::RecordWithdrawal(_) => LEVEL_RECOVERY,
             _ => LEVEL_DOMAINS,
         }
     }
@@ -127,7 +147,10 @@ impl message::Command for Command {
     fn adds_data(&self) -> bool {
         match self {
             Self::TopUp(_) | Self::Quote(_) | Self::Exchange(_) => true,
-            Self::Transfer(_) | Self::Withdraw(_) | Self::EndPayment(_) => false,
+            Self::Transfer(_)
+            | Self::Withdraw(_)
+            | Self::RecordWithdrawal(_)
+            | Self::EndPayment(_) => false,
         }
     }
 }
@@ -302,6 +325,10 @@ pub enum Movement {
     SellerPaid,
     /// Proceeds were set off against the seller's debt for lots that were taken back.
     DebtSetOff,
+    /// Paid out by hand. `with` is the manager, and `note` the payment method.
+    WithdrawalRecorded,
+    /// Such a record was a mistake, and was reversed.
+    WithdrawalReversed,
 }
 
 /// A change event of a wallet, for the log, SQL and subscribers.
@@ -310,6 +337,31 @@ pub enum Movement {
 pub enum Change {
     Posted(Posted),
     PaymentChanged(PaymentChanged),
+    OwnerChanged(WalletOwner),
+}
+
+/// The owner of wallets was erased, or has used their user ID again since.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WalletOwner {
+    /// The wallets' owner.
+    pub user: UserId,
+    /// Whether their balances are unclaimed.
+    pub is_erased: bool,
+}
+
+impl message::Record for WalletOwner {
+    type Change = Change;
+
+    fn after(change: &Change) -> Option<Self> {
+        match change {
+            Change::OwnerChanged(owner) => Some(*owner),
+            _ => None,
+        }
+    }
+
+    fn key(&self) -> RecordKey {
+        RecordKey::new("wallet_owner", self.user.0, &"")
+    }
 }
 
 /// A movement was booked in one of a user's wallets.
@@ -356,6 +408,7 @@ impl message::ChangeEvent for Change {
         match self {
             Self::Posted(posted) => ChangeKind::personal("wallet_posted", posted.user),
             Self::PaymentChanged(changed) => ChangeKind::personal("payment_changed", changed.user),
+            Self::OwnerChanged(owner) => ChangeKind::logged("wallet_owner_changed", owner.user.0),
         }
     }
 }
@@ -466,7 +519,7 @@ pub enum Notice {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         note: Option<String>,
     },
-    /// Returns a transfer that the recipient's wallet had no room for.
+    /// Returns a transfer whose recipient is erased or has a full wallet.
     Returned { movement_id: Uuid, money: Money },
     /// Holds money for a ticket order.
     Reserve { order_id: HoldId, money: Money },

@@ -18,6 +18,7 @@
 //! carries the rate that it was made with.
 
 mod books;
+mod closing;
 pub(crate) mod exchange;
 mod gifts;
 pub(crate) mod messages;

@@ -9,12 +9,13 @@ use super::books::{Account, Books};
 use super::exchange::Rate;
 use super::messages::{
     Answer, Balance, BalanceRecord, Change, Command, Done, Moved, Movement, NOTE_BYTES_MAX, Notice,
-    Posted, Query, Rejection, Transfer, WalletView, Wallets,
+    Posted, Query, Rejection, Transfer, WalletOwner, WalletView, Wallets,
 };
 use super::state::{Person, StoredEntry, Wallet, WalletSlot};
 use crate::common::named::Named;
 use crate::common::slots::{SlotsView, bytes_in, restore_slot};
 use crate::domain::Domain;
+use crate::domain::message::Command as _;
 use crate::domain::records::RecordPage;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record, answer, write};
@@ -78,7 +79,8 @@ impl WalletSpace {
     ) -> Result<Done, Rejection> {
         let is_manager = by.is_manager;
         let by = by.user;
-        match command {
+        let is_own = command.entity(by) == by.0;
+        let done = match command {
             Command::Transfer(command)
                 if command.from.is_some_and(|from| from != by) && !is_manager =>
             {
@@ -90,7 +92,15 @@ impl WalletSpace {
             Command::Quote(command) => self.quote(context, by, command),
             Command::Exchange(command) => self.exchange(context, by, command.quote_id),
             Command::EndPayment(command) => self.end_payment(context, by, command.payment_id),
+            Command::RecordWithdrawal(command) if is_manager => {
+                self.record_withdrawal(context, by, command)
+            }
+            Command::RecordWithdrawal(_) => Err(Rejection::Forbidden {}),
+        }?;
+        if is_own {
+            self.set_erased(context, by, false);
         }
+        Ok(done)
     }
 
     fn transfer(
@@ -154,7 +164,7 @@ impl WalletSpace {
                 money,
                 note,
             } => {
-                if !self.has_room(user, money) {
+                if self.is_erased(user) || !self.has_room(user, money) {
                     return answer(context, message, Notice::Returned { movement_id, money });
                 }
                 let booking = Booking {
@@ -314,6 +324,14 @@ impl WalletSpace {
             .into_iter()
             .flat_map(|slot| &slot.people)
         {
+            if let Some(is_erased) = person.0.is_erased {
+                page.add(|| {
+                    Record::WalletOwner(WalletOwner {
+                        user: *user,
+                        is_erased,
+                    })
+                });
+            }
             for (currency, wallet) in &person.0.wallets {
                 page.add(|| Record::Wallet(BalanceRecord(*user, wallet.balance(*currency))));
             }

@@ -42,6 +42,9 @@ pub(super) struct Person {
     /// Money held as a deposit or a promoter's budget, by sale ID.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) deposits: BTreeMap<Uuid, Money>,
+    /// Absent if the user was never erased, and false if they have come back. SQL keeps the record, so the state does too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) is_erased: Option<bool>,
 }
 
 /// Money held for a ticket order.
@@ -62,6 +65,9 @@ pub(super) struct Wallet {
     /// Reversed proceeds that the balance did not cover. Since feature level 20.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) owed: i64,
+    /// The sum of the withdrawals that were recorded by hand, which limits their reversals.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) withdrawn_by_hand: i64,
 }
 
 /// A recent movement, about 70 bytes.

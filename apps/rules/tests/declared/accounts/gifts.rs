@@ -6,6 +6,7 @@ use app_rules::accounts::gift::{
     WithdrawGift,
 };
 use app_rules::accounts::person::{ForgetPerson, MailKind};
+use app_rules::auctions::auction::Actor;
 use app_rules::domains::{Answer, Done, Rejection};
 use app_rules::ticketing::order::TransferTicket;
 use proptest::prelude::*;
@@ -63,7 +64,8 @@ fn an_unaccepted_gift_is_returned_then_deleted_and_open_gifts_are_limited() {
     }
     let rejected = offer(&mut grid, ann, Given::Money(money(1)));
     assert_eq!(rejected, Err(gift::Rejection::TooManyGifts {}.into()));
-    grid.submit(ann, ForgetPerson { user: None }.into())
+    let manager = Actor::new(user(9), true);
+    grid.submit_as(manager, ForgetPerson { user: Some(ann) }.into())
         .expect("erased");
     assert!(
         gifts(&mut grid, ann)

@@ -1,6 +1,7 @@
 //! Deposits, invoices and payments of sales with lots, under any responses of providers and wallets, in any order.
 
 use app_rules::accounts::person::ForgetPerson;
+use app_rules::auctions::auction::Actor;
 use app_rules::domains;
 use app_rules::payments::payment::{self, DisputeState, ProviderDispute, Reversals, TaskResult};
 use app_rules::payments::wallet::Account;
@@ -285,9 +286,11 @@ fn an_invoice_changes_only_by_credit_notes_and_keeps_an_erased_buyer_until_reten
     assert_eq!(room.ledger_sum(Account::Owed), -1_190);
     room.check_settled();
 
-    room.grid
-        .submit(user(1), ForgetPerson::default().into())
-        .expect("erased");
+    let manager = Actor::new(user(MANAGER), true);
+    let erase = ForgetPerson {
+        user: Some(user(1)),
+    };
+    room.grid.submit_as(manager, erase.into()).expect("erased");
     wait(&mut room.grid, 1_090 * DAY_MS);
     assert_eq!(room.invoice(3)["billing"]["name"], "Bidder 1");
     wait(&mut room.grid, 10 * DAY_MS);

@@ -1,5 +1,6 @@
 //! Tests of wallets, top-ups and exchange rates.
 
+mod erasure;
 mod rates;
 pub(crate) mod seat_payments;
 mod top_ups;

@@ -1,0 +1,80 @@
+//! Closing a wallet: withdrawals that the operator pays by hand, and the balances of erased users.
+//!
+//! Transfers to an erased user are returned. Refunds, proceeds and late top-ups are still owed to that user, so they are booked,
+//! and SQL lists the balance as unclaimed until it is paid out.
+
+use super::books::Account::{Available, Bank};
+use super::messages::{Change, Done, Moved, Movement, RecordWithdrawal, Rejection, WalletOwner};
+use super::space::{Booking, WalletSpace, check_amount, invalid};
+use crate::feature_level::LEVEL_RECOVERY;
+use crate::ids::UserId;
+use crate::messages::Context;
+
+impl WalletSpace {
+    pub(crate) fn is_erased(&self, user: UserId) -> bool {
+        self.find_person(user)
+            .is_some_and(|person| person.is_erased == Some(true))
+    }
+
+    pub(crate) fn has_used_wallets(&self, user: UserId) -> bool {
+        self.find_person(user).is_some()
+    }
+
+    /// Whether any of the user's wallets has available or held money.
+    pub(crate) fn has_money(&self, user: UserId) -> bool {
+        let person = self.find_person(user).into_iter();
+        person
+            .flat_map(|person| person.wallets.values())
+            .any(|wallet| wallet.available > 0 || wallet.held > 0)
+    }
+
+    /// Records an erasure, or that a guest or the user of an identity provider goes on under the same user ID.
+    pub(crate) fn set_erased(&mut self, context: Context, user: UserId, is_erased: bool) {
+        if context.feature_level() >= LEVEL_RECOVERY && self.is_erased(user) != is_erased {
+            self.person_mut(user).is_erased = Some(is_erased);
+            context.emit(Change::OwnerChanged(WalletOwner { user, is_erased }));
+        }
+    }
+
+    pub(super) fn record_withdrawal(
+        &mut self,
+        context: Context,
+        by: UserId,
+        command: RecordWithdrawal,
+    ) -> Result<Done, Rejection> {
+        let (user, money) = (command.user, command.money);
+        check_amount("money", money)?;
+        let (movement, accounts, minor) = if command.is_reversal {
+            let wallet = self
+                .find_person(user)
+                .and_then(|person| person.wallets.get(&money.currency));
+            let recorded = wallet.map_or(0, |wallet| wallet.withdrawn_by_hand);
+            if recorded < money.minor || !self.has_room(user, money) {
+                return Err(invalid(
+                    "money: at most the recorded withdrawals, and no more than the wallet can hold",
+                ));
+            }
+            (
+                Movement::WithdrawalReversed,
+                (Bank, Available),
+                -money.minor,
+            )
+        } else {
+            self.check_funds(user, money)?;
+            (Movement::WithdrawalRecorded, (Available, Bank), money.minor)
+        };
+        let wallets = &mut self.person_mut(user).wallets;
+        let wallet = wallets.entry(money.currency).or_default();
+        wallet.withdrawn_by_hand = wallet.withdrawn_by_hand.saturating_add(minor);
+        let movement_id = context.mint_id();
+        let booking = Booking {
+            with: Some(by),
+            note: Some(command.method.as_str().to_owned()),
+            ..Booking::new(movement, movement_id, money, accounts)
+        };
+        Ok(Done::Moved(Moved {
+            movement_id,
+            wallets: vec![self.book(context, user, booking)],
+        }))
+    }
+}
