@@ -26,7 +26,7 @@ COMMENT ON COLUMN report_counter_sales.orders IS 'number of orders, each with on
 COMMENT ON COLUMN report_counter_sales.tickets IS 'tickets in these orders, including those that are no longer valid';
 COMMENT ON COLUMN report_counter_sales.paid IS 'amount that the cashier received';
 COMMENT ON COLUMN report_counter_sales.paid_back IS
-    'part of paid that has been refunded since, on any day and by any cashier';
+    'part of paid that has been refunded since, on any day and by any cashier; count tills with report_tills';
 COMMENT ON COLUMN report_counter_sales.owed IS 'part of paid that is still to be refunded at the counter';
 COMMENT ON COLUMN report_counter_sales.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';

@@ -26,7 +26,7 @@ COMMENT ON VIEW report_wallet_turnover IS
     'Wallet turnover by day and reason; latest first.';
 COMMENT ON COLUMN report_wallet_turnover.day IS 'the day, in UTC or in the zone set as spacegrid.time_zone';
 COMMENT ON COLUMN report_wallet_turnover.movement IS
-    'why money moved: sent, received, returned, topped_up, withdrawal_held, withdrawn, withdrawal_returned, exchanged, tickets_held, tickets_released, tickets_bought, tickets_refunded, gift_held, gift_released, deposit_held, deposit_released, deposit_taken, invoice_paid, sale_refunded, proceeds, proceeds_reversed, debt_set_off; and between the operator''s accounts sale_charged, sale_earned, payment_recorded, seller_paid';
+    'why money moved: sent, received, returned, topped_up, withdrawal_held, withdrawn, withdrawal_returned, withdrawal_recorded, withdrawal_reversed, exchanged, tickets_held, tickets_released, tickets_bought, tickets_refunded, gift_held, gift_released, deposit_held, deposit_released, deposit_taken, invoice_paid, sale_refunded, proceeds, proceeds_reversed, debt_set_off; and between the operator''s accounts sale_charged, sale_earned, payment_recorded, seller_paid';
 COMMENT ON COLUMN report_wallet_turnover.movements IS 'number of postings';
 COMMENT ON COLUMN report_wallet_turnover.people IS 'number of users whose wallets were affected';
 COMMENT ON COLUMN report_wallet_turnover.amount IS 'total amount in both directions: booked plus reversed';

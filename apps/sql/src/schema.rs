@@ -49,4 +49,5 @@ const BASE_VIEWS: &[SqlFile] = sql_files!["reports/base":
     "sale_corrections",
     "seller_payouts",
     "sale_manual_bookings",
+    "manual_bookings",
 ];

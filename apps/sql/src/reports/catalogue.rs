@@ -84,6 +84,18 @@ pub(crate) const REPORTS: &[Report] = &[
         ..report!("counter_sales")
     },
     Report {
+        description: "every payment, refund and payout that staff booked by hand; latest first",
+        by_event: true,
+        by_sale: true,
+        time_column: Some("at"),
+        ..report!("manual_bookings")
+    },
+    Report {
+        description: "what each cashier's till gained, by day and payment method",
+        time_column: Some("day"),
+        ..report!("tills")
+    },
+    Report {
         description: "the host's share of every event's revenue, after refunds, fees and commission",
         by_event: true,
         time_column: Some("starts_at"),
@@ -204,6 +216,10 @@ pub(crate) const REPORTS: &[Report] = &[
     Report {
         description: "every user's wallet balances, the largest first",
         ..report!("wallet_balances")
+    },
+    Report {
+        description: "money in the wallets of erased users, to be paid out",
+        ..report!("unclaimed_balances")
     },
     Report {
         description: "wallet turnover by day and reason; latest first",

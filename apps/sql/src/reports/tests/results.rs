@@ -140,6 +140,12 @@ pub(crate) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
     );
     // Gateways record these: see the system tests.
     rows.insert("destructive_acts", Vec::new());
+    rows.insert(
+        "manual_bookings",
+        vec!["09:07:10|#2|cash|ticket_sale|f|45.00|EUR|#2||#5|"],
+    );
+    rows.insert("tills", vec!["2025-10-09|#2|cash|1|45.00|EUR"]);
+    rows.insert("unclaimed_balances", Vec::new());
     rows.insert("slo_by_day", expected_service());
     rows
 }

@@ -1,8 +1,9 @@
 //! One partition of the real processing unit, with a clock, a payment provider and the seeded random numbers.
 
-use app_rules::domains::{Task, decode_task, encode_result};
+use app_rules::domains::{self, Task, decode_task, encode_result};
 use app_rules::payments::payment::{self, TaskResult};
-use app_rules::{Command, Currency, Moment, Money, Named, Reply, Unit};
+use app_rules::ticketing::show;
+use app_rules::{Answer, Command, Currency, Moment, Money, Named, Query, Reply, Unit};
 use grid_core::relay::messages::{MessageBatch, Receipt};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{
@@ -16,6 +17,8 @@ use crate::tests::fixtures::{Entry, START_MS, id};
 
 pub(super) const HOST: Uuid = Uuid::from_u128(1);
 pub(super) const SELLER: Uuid = Uuid::from_u128(2);
+/// A second manager, with a till of their own.
+pub(super) const CASHIER: Uuid = Uuid::from_u128(3);
 pub(super) const CUSTOMERS: usize = 5;
 pub(super) const DAY_MS: u64 = 86_400_000;
 const PARTITION: PartitionId = PartitionId(0);
@@ -47,6 +50,16 @@ pub(super) struct Posting {
     pub(super) cents: i64,
 }
 
+/// An entry of the test's own cash book. A negative amount leaves the till.
+pub(super) struct CashEntry {
+    pub(super) at: u64,
+    pub(super) cashier: Uuid,
+    pub(super) booked_by: Uuid,
+    pub(super) method: &'static str,
+    pub(super) kind: &'static str,
+    pub(super) money: Money,
+}
+
 pub(super) struct Driver {
     state: PartitionState<Unit>,
     seed: u64,
@@ -55,6 +68,8 @@ pub(super) struct Driver {
     /// The entries that the database does not have yet.
     pub(super) log: Vec<Entry>,
     pub(super) ledger: Vec<Posting>,
+    pub(super) cash_book: Vec<CashEntry>,
+    pub(super) erased: Vec<Uuid>,
 }
 
 impl Driver {
@@ -66,6 +81,8 @@ impl Driver {
             now: START_MS,
             log: Vec::new(),
             ledger: Vec::new(),
+            cash_book: Vec::new(),
+            erased: Vec::new(),
         }
     }
 
@@ -122,6 +139,40 @@ impl Driver {
         }
     }
 
+    /// The two cashiers take turns.
+    pub(super) fn cashier_on_duty(&self) -> Uuid {
+        [HOST, CASHIER][(self.now / 1_000 % 2) as usize]
+    }
+
+    pub(super) fn book_manually(
+        &mut self,
+        by: Uuid,
+        method: &'static str,
+        kind: &'static str,
+        money: Money,
+    ) {
+        self.cash_book.push(CashEntry {
+            at: self.now,
+            cashier: by,
+            booked_by: by,
+            method,
+            kind,
+            money,
+        });
+    }
+
+    /// The figures that an event's dashboard and settlement show.
+    pub(super) fn figures(&self, event_id: Uuid) -> Value {
+        let query = json!({"Show": {"wanted": {"Figures": {"event_id": event_id}}, "by": {"user": HOST, "is_manager": true}}});
+        let query = Query::Domain(Named(serde_json::from_value(query).expect("a query")));
+        match self.state.space().query(&query) {
+            Answer::Domain(Named(domains::Answer::Show(show::Answer::Figures(figures)))) => {
+                json!(figures)
+            }
+            other => panic!("{other:?}"),
+        }
+    }
+
     fn apply(&mut self, command: Option<&Command>, deliveries: Vec<Delivery>) -> Option<Reply> {
         let index = self.state.applied_index() + 1;
         let body = command.map(|command| codec::encode(command).expect("encoded"));
@@ -153,7 +204,7 @@ impl Driver {
         let command = match area {
             "Auction" | "BoxOffice" | "WaitingRoom" => serde_json::from_value(sent.clone()),
             _ => serde_json::from_value(
-                json!({"by": {"user": user, "is_manager": user == HOST}, "order": sent}),
+                json!({"by": {"user": user, "is_manager": user == HOST || user == CASHIER}, "order": sent}),
             )
             .map(|issued| Command::Domain(Named(issued))),
         };

@@ -57,7 +57,7 @@ impl Row {
         self
     }
 
-    fn number(&self, column: &str) -> f64 {
+    pub(super) fn number(&self, column: &str) -> f64 {
         self.cells[column].as_f64().unwrap_or(0.0)
     }
 

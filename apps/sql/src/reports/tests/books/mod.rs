@@ -11,6 +11,7 @@ mod invoices;
 mod lots;
 mod ticket_figures;
 mod tickets;
+mod tills;
 mod waiting_rooms;
 mod wallets;
 
@@ -115,6 +116,7 @@ impl Business {
         for event in &mut self.events {
             event.expire_holds(grid.now);
             event.expect(&mut expected);
+            event.check_figures(&grid.figures(event.id), &mut expected);
         }
         for room in &self.rooms {
             room.expect(&mut expected);
@@ -122,7 +124,8 @@ impl Business {
         for auction in &self.auctions {
             auction.expect(grid.now, &mut expected);
         }
-        wallets::expect(&grid.ledger, &mut expected);
+        wallets::expect(grid, &mut expected);
+        tills::expect(&grid.cash_book, &mut expected);
         expected
     }
 }
@@ -132,6 +135,15 @@ impl Business {
 struct Coverage {
     compared: BTreeSet<String>,
     with_value: BTreeSet<String>,
+}
+
+async fn rows(connection: &mut PgConnection, view: &str) -> Vec<Value> {
+    let sql = format!("SELECT coalesce(json_agg(r), '[]')::text FROM {view} r");
+    let rows: String = sqlx::query_scalar(AssertSqlSafe(sql))
+        .fetch_one(connection)
+        .await
+        .expect(view);
+    serde_json::from_str(&rows).expect("JSON")
 }
 
 async fn differences(
@@ -144,15 +156,7 @@ async fn differences(
         .reports()
         .filter(|report| !OTHER_KINDS.contains(&report.name))
     {
-        let sql = format!(
-            "SELECT coalesce(json_agg(r), '[]')::text FROM {} r",
-            report.view()
-        );
-        let rows: String = sqlx::query_scalar(AssertSqlSafe(sql))
-            .fetch_one(&mut *connection)
-            .await
-            .expect(report.name);
-        let rows: Vec<Value> = serde_json::from_str(&rows).expect("JSON");
+        let rows = rows(connection, &report.view()).await;
         differences.extend(expected.differences(report.name, &rows).into_iter().take(4));
         coverage.compared.insert(report.name.to_owned());
         for (column, value) in rows.iter().filter_map(Value::as_object).flatten() {
@@ -177,7 +181,31 @@ async fn play(connection: &mut PgConnection, seed: u64, coverage: &mut Coverage)
     for day in DAYS {
         business.start_day(&mut grid, day);
         for (zone, offset_hours) in ZONES {
-            (0..STEPS_PER_HALF_DAY).for_each(|_| business.step(&mut grid));
+            let session =
+                format!("SET TIME ZONE 'UTC'; SET jit = off; SET spacegrid.time_zone = '{zone}'");
+            connection
+                .execute(AssertSqlSafe(session))
+                .await
+                .expect("set");
+            for step in 0..STEPS_PER_HALF_DAY {
+                business.step(&mut grid);
+                // Every fourth seed counts the tills after each step. The others test large transactions.
+                if !seed.is_multiple_of(4) || grid.log.is_empty() {
+                    continue;
+                }
+                let entries = std::mem::take(&mut grid.log);
+                let written = write(&mut place, connection, &entries)
+                    .await
+                    .expect("written");
+                assert_eq!((written.dead_lettered, written.missing), (0, 0));
+                let mut expected = Expected::new(offset_hours);
+                tills::expect(&grid.cash_book, &mut expected);
+                let found = expected.differences("tills", &rows(connection, "report_tills").await);
+                assert!(
+                    found.is_empty(),
+                    "TEST_SEED={seed}, {day}, step {step}: {found:#?}"
+                );
+            }
             let expected = business.expect(&mut grid, offset_hours);
             if day != DAYS[DAYS.len() - 1] {
                 continue;
@@ -188,12 +216,6 @@ async fn play(connection: &mut PgConnection, seed: u64, coverage: &mut Coverage)
                     .expect("written");
                 assert_eq!((written.dead_lettered, written.missing), (0, 0));
             }
-            let session =
-                format!("SET TIME ZONE 'UTC'; SET jit = off; SET spacegrid.time_zone = '{zone}'");
-            connection
-                .execute(AssertSqlSafe(session))
-                .await
-                .expect("set");
             let found = differences(connection, &expected, coverage).await;
             assert!(
                 found.is_empty(),

@@ -6,6 +6,12 @@ use super::driver::moment;
 use super::expected::{Expected, Row, minute, percent, rounded};
 use super::tickets::{Event, Purchase, ROW_SEATS, Ticket, label, section};
 
+/// A count, or an amount in major units.
+fn number(value: &Value) -> f64 {
+    let amount = value["amount"].as_str().and_then(|text| text.parse().ok());
+    amount.or_else(|| value.as_f64()).expect("a number")
+}
+
 impl Event {
     fn row<'a>(
         &self,
@@ -28,6 +34,49 @@ impl Event {
             .filter(|purchase| purchase.way != "shop")
         {
             self.expect_order(expected, purchase);
+        }
+    }
+
+    /// Compares the figures of the event's pages with the rows that the reports must have.
+    pub(super) fn check_figures(&self, figures: &Value, expected: &mut Expected) {
+        let check = |name: &str, shown: f64, reported: f64| {
+            assert!(
+                (shown - reported).abs() < 0.001,
+                "{name} is {shown}, not {reported}: {figures}"
+            );
+        };
+        let total = |list: &str, field: &str| -> f64 {
+            let all = figures[list].as_array().expect("a list");
+            all.iter().map(|one| number(&one[field])).sum()
+        };
+        let settled = |field: &str| number(&figures["settlement"][field]);
+        let row = self.row(expected, "host_settlements", json!({}));
+        for column in figures["settlement"].as_object().expect("amounts").keys() {
+            check(column, settled(column), row.number(column));
+        }
+        for column in ["paid", "gone_back"] {
+            check(column, total("ways", column), row.number(column));
+        }
+        let row = self.row(expected, "sales_by_event", json!({}));
+        check("tickets", total("groups", "tickets"), row.number("sold"));
+        check("takings", total("groups", "takings"), row.number("revenue"));
+        check(
+            "revenue",
+            settled("paid") - settled("gone_back") + settled("by_shops"),
+            row.number("revenue_after_refunds") + row.number("retained"),
+        );
+        for shown in figures["sections"].as_array().expect("a list") {
+            let row = self.row(
+                expected,
+                "sales_by_section",
+                json!({"section": shown["name"]}),
+            );
+            for column in ["sold", "held", "held_back", "taken_out"] {
+                check(column, number(&shown[column]), row.number(column));
+            }
+            check("takings", number(&shown["takings"]), row.number("revenue"));
+            let free = row.number("available") + row.number("not_for_sale");
+            check("available", number(&shown["available"]), free);
         }
     }
 
@@ -251,7 +300,7 @@ impl Event {
                 .money("paid", purchase.total());
             for refund in &purchase.refunds {
                 row.money(
-                    if refund.is_paid_at_counter {
+                    if refund.paid_from.is_some() {
                         "paid_back"
                     } else {
                         "owed"

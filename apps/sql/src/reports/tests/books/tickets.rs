@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use app_rules::payments::payment::{ProviderRefund, ProviderRefundState, Reversals, TaskResult};
+use app_rules::ticketing::order::REFUND_REVERSALS_MAX;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -65,7 +66,8 @@ pub(super) struct Purchase {
 pub(super) struct Refund {
     pub(super) at: u64,
     pub(super) amount: i64,
-    pub(super) is_paid_at_counter: bool,
+    /// The cashier who paid it, and the method.
+    pub(super) paid_from: Option<(Uuid, &'static str)>,
 }
 
 pub(super) struct Ticket {
@@ -103,7 +105,7 @@ impl Purchase {
             self.refunds.push(Refund {
                 at: grid.now,
                 amount,
-                is_paid_at_counter: false,
+                paid_from: None,
             });
         }
         if self.way == "wallet" {
@@ -377,7 +379,10 @@ impl Event {
     fn sell_at_counter(&mut self, grid: &mut Driver, buyer: Uuid) -> Option<()> {
         let (seats, way) = (self.free_seats(grid)?, grid.pick(&["cash", "terminal"]));
         let fields = json!({"buyer": buyer, "way": way, "wish": {"seats": labels(&seats)}});
-        let order = &self.call(grid, HOST, "Tickets/SellAtCounter", fields)["order"];
+        let cashier = grid.cashier_on_duty();
+        let order = &self.call(grid, cashier, "Tickets/SellAtCounter", fields)["order"];
+        let total = money(seats.values().sum(), self.currency);
+        grid.book_manually(cashier, way, "ticket_sale", total);
         let hold = self.add_hold(grid.now, &order["order_id"], buyer, seats);
         self.add_purchase(grid.now, hold, (way, "at the counter"), order);
         Some(())
@@ -471,10 +476,36 @@ impl Event {
         })?;
         let order = self.order(grid, &self.purchases[purchase].hold);
         let place = grid.below(self.purchases[purchase].refunds.len());
-        let is_paid = &mut self.purchases[purchase].refunds[place].is_paid_at_counter;
-        let fields = json!({"order_id": order["order_id"], "refund_id": order["refunds"][place]["refund_id"], "is_reversal": *is_paid});
-        *is_paid = !*is_paid;
-        self.call(grid, HOST, "Tickets/SettleRefund", fields);
+        // One more reversal would exceed the limit.
+        if !order["refunds"][place]["bookings"][2 * REFUND_REVERSALS_MAX].is_null() {
+            return None;
+        }
+        let (by, mut method) = (grid.cashier_on_duty(), self.purchases[purchase].way);
+        let refund = &mut self.purchases[purchase].refunds[place];
+        let mut fields = json!({"order_id": order["order_id"], "refund_id": order["refunds"][place]["refund_id"]});
+        if let Some((cashier, booked_as)) = refund.paid_from.take() {
+            fields["is_reversal"] = json!(true);
+            grid.book_manually(
+                by,
+                booked_as,
+                "ticket_refund",
+                money(refund.amount, self.currency),
+            );
+            grid.cash_book.last_mut()?.cashier = cashier;
+        } else {
+            if refund.amount % 3 == 0 {
+                method = "cheque";
+                fields["method"] = json!(method);
+            }
+            refund.paid_from = Some((by, method));
+            grid.book_manually(
+                by,
+                method,
+                "ticket_refund",
+                money(-refund.amount, self.currency),
+            );
+        }
+        self.call(grid, by, "Tickets/SettleRefund", fields);
         Some(())
     }
 

@@ -1,9 +1,10 @@
-//! Top-ups, transfers and withdrawals, and the reports that follow from the test's ledger.
+//! Top-ups, transfers, withdrawals and erasures, and the reports that follow from the test's ledger.
 
 use app_rules::payments::payment::TaskResult;
 use serde_json::json;
+use uuid::Uuid;
 
-use super::driver::{CUSTOMERS, Driver, Posting, SELLER, customer, euros};
+use super::driver::{CUSTOMERS, Driver, HOST, Posting, SELLER, customer, euros};
 use super::expected::Expected;
 
 /// Gives every customer more than they can spend in a day.
@@ -19,13 +20,21 @@ pub(super) fn top_up(grid: &mut Driver) {
 pub(super) fn step(grid: &mut Driver) {
     let (user, cents) = (grid.any_customer(), 100 + grid.up_to(5_000));
     if grid.one_in(2) {
+        let to = if cents % 2 == 0 {
+            SELLER
+        } else {
+            grid.new_id()
+        };
         grid.call(
             user,
             "Wallet/Transfer",
-            json!({"to": SELLER, "money": euros(cents)}),
+            json!({"to": to, "money": euros(cents)}),
         );
         grid.post("sent", Some(user), ("available", "clearing"), cents);
-        grid.post("received", Some(SELLER), ("clearing", "available"), cents);
+        grid.post("received", Some(to), ("clearing", "available"), cents);
+        if to != SELLER {
+            erase(grid, to, cents / 2);
+        }
     } else {
         grid.call(user, "Wallet/Withdraw", json!({"money": euros(cents)}));
         grid.post("withdrawal_held", Some(user), ("available", "held"), cents);
@@ -33,14 +42,42 @@ pub(super) fn step(grid: &mut Driver) {
     }
 }
 
-pub(super) fn expect(ledger: &[Posting], expected: &mut Expected) {
+/// Erases a user, pays a part of their balance out, and sometimes reverses that.
+fn erase(grid: &mut Driver, user: Uuid, cents: i64) {
+    grid.call(HOST, "Person/Forget", json!({"user": user}));
+    grid.erased.push(user);
+    let cashier = grid.cashier_on_duty();
+    let mut fields = json!({"user": user, "money": euros(cents), "method": "cash"});
+    grid.call(cashier, "Wallet/RecordWithdrawal", fields.clone());
+    grid.post(
+        "withdrawal_recorded",
+        Some(user),
+        ("available", "bank"),
+        cents,
+    );
+    grid.book_manually(cashier, "cash", "wallet_withdrawal", euros(-cents));
+    if cents % 3 == 0 {
+        fields["is_reversal"] = json!(true);
+        grid.call(HOST, "Wallet/RecordWithdrawal", fields);
+        grid.post(
+            "withdrawal_reversed",
+            Some(user),
+            ("bank", "available"),
+            cents,
+        );
+        grid.book_manually(HOST, "cash", "wallet_withdrawal", euros(cents));
+        grid.cash_book.last_mut().expect("just booked").cashier = cashier;
+    }
+}
+
+pub(super) fn expect(grid: &Driver, expected: &mut Expected) {
     for &Posting {
         at,
         movement,
         person,
         accounts: (from, to),
         cents,
-    } in ledger
+    } in &grid.ledger
     {
         let key = json!({"day": expected.day(at), "movement": movement});
         let row = expected.row("wallet_turnover", key);
@@ -59,6 +96,11 @@ pub(super) fn expect(ledger: &[Posting], expected: &mut Expected) {
                 expected
                     .row("wallet_balances", json!({"person": person}))
                     .money(account, gain);
+                if person.is_some_and(|person| grid.erased.contains(&person)) {
+                    expected
+                        .row("unclaimed_balances", json!({"person": person}))
+                        .money("balance", gain);
+                }
             }
         }
     }
