@@ -1,5 +1,5 @@
 /** The account page: profile, login methods, active sessions and account deletion. */
-/** @import { OwnAccount } from "../../../client/npm/calls.js" */
+/** @import { Money, OwnAccount } from "../../../client/npm/calls.js" */
 import { askCode, deviceLabel } from "./accounts.js";
 import { withFreshLogin } from "./again.js";
 import { onNews } from "./bell.js";
@@ -8,6 +8,7 @@ import { attempt, filled, Mistake, offerToShowPasswords, onSubmit, typedCode, ty
 import { description, leave, logOutHere, rename } from "./identity.js";
 import { admitsMember } from "./members.js";
 import { t } from "../common/language.js";
+import { show as money } from "../common/money.js";
 import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "../common/page.js";
 import { hasPasskeys, makePasskey } from "./passkeys.js";
 import { dropPush } from "./push.js";
@@ -120,7 +121,17 @@ async function logOut() {
   await logOutHere(account.sessions.find((session) => session.is_this)?.session_id ?? "");
 }
 
+async function showAffected() {
+  const limit = 1_000;
+  /** @type {[{items: unknown[]}, {wallets: {balance: {available: Money}}[]}]} */
+  const [{ items }, { wallets }] = await Promise.all([grid.get(`/v1/me/tickets?limit=${limit}`), grid.get("/v1/wallets")]);
+  const number = items.length < limit ? items.length : `${limit}+`;
+  const balances = wallets.map(({ balance }) => money(balance.available));
+  at("erase-affected").textContent = t("Tickets: {number}. Wallet balance: {money}.", { number, money: balances.join(" + ") || "0" });
+}
+
 async function erase() {
+  await showAffected();
   if ((await answerOf(at("erase-dialog"))) === "yes") {
     await withFreshLogin(account, () => grid.post("/v1/person/forget", {}));
     await dropPush();

@@ -314,10 +314,12 @@ function askPublish() {
 }
 
 async function askCancel() {
+  account = await ask("/v1/saleroom/account", { sale_id: saleId, skip: 0 });
   const isDraft = account.sale.stage === "draft";
   const isDone = await askFirst({
     title: account.sale.terms.title,
     text: isDraft ? t("The draft is deleted with all its lots and sellers. This cannot be undone.") : t("All open lots are withdrawn. Sold lots stay sold and are invoiced. This cannot be undone."),
+    parts: isDraft ? [] : [make("p", {}, t("Open lots: {number}. Sold so far: {money}.", { number: account.sale.unfinished, money: money(account.hammer) }))],
     yes: t("Cancel sale"),
     deed: () => send("/v1/saleroom/cancel", { sale_id: saleId }),
   });

@@ -252,6 +252,7 @@ async fn a_password_is_changed_and_all_is_erased(ben: &mut Phone<'_>) {
     ben.tap("#password-form button.primary").await;
     ben.await_text("#password-said", "Saved").await;
     ben.tap("#erase").await;
+    ben.await_text("#erase-affected", "Wallet balance").await;
     ben.check_screen("27-erase").await;
     ben.tap("#erase-dialog button[value=yes]").await;
     ben.await_path("/").await;
