@@ -260,6 +260,8 @@ async fn changes_that_the_database_rejects_are_listed_retried_and_dropped() {
         "SELECT count(*) FROM dead_letter_dropped WHERE drop_reason = 'tried'",
     );
     assert_eq!(recorded.await, 1);
+    let authors = "SELECT count(*) FROM report_destructive_acts WHERE act = 'drop_dead_letters' AND operator_name = session_user";
+    assert_eq!(number(&mut sql, authors).await, 1);
     // The dropped change is missing from SQL: the hold, and the state and holder of its four seats.
     let compared = grid.run(&["pump", "resync"]);
     assert_eq!(compared.code, 1, "{compared:?}");
