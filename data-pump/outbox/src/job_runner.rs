@@ -36,6 +36,11 @@ pub trait JobRunner: Debug + Send + Sync {
         Box::pin(async { Step::unknown_job() })
     }
 
+    /// Replaces [`Self::attempt`] in a staging copy: the job's result without any request, or `None` to drop the job.
+    fn simulate(&self, _body: &[u8], _pages_url: &str) -> Option<Vec<u8>> {
+        None
+    }
+
     /// While a queue's service is down, single jobs probe it and the others use up none of their attempts.
     fn is_down(&self, _queue: QueueSpec) -> bool {
         false

@@ -117,6 +117,13 @@ pub enum ArchiveError {
         /// The violated invariant.
         what: String,
     },
+    /// Nodes of the old grid are connected from these addresses.
+    #[error(
+        "the database's grid is running: its nodes are connected from {}. For a rehearsal, add --staging, which only reads the \
+         database. Otherwise stop all old nodes; the sessions of a lost machine end within about a minute",
+        .0.join(", ")
+    )]
+    GridRunning(Vec<String>),
     /// A pump wrote to the database during the restore. Stop the old grid, and try again.
     #[error(
         "the checkpoint of partition {0} has moved meanwhile: the old grid still runs; stop it"

@@ -51,6 +51,6 @@ pub use reader::{
 };
 pub use rebuild::{Progress, RebuiltPartition, rebuild};
 pub use seal::{ArchiveKey, KeyId, Seal, SealError};
-pub use takeover::{RestoreRecord, TakeOver};
+pub use takeover::RestoreRecord;
 pub use target::Target;
 pub(crate) use target::keys_used;

@@ -22,8 +22,8 @@ use super::drain_mark::{DrainedPositions, unmark_drained};
 use super::log_archiver::BlockWriter;
 use super::snapshots::{self, Owner, SnapshotPolicy, chunk_position};
 use super::{
-    ArchiveError, ArchiveKey, ArchiveReader, PartitionReadiness, RestoreRecord, Seal, TakeOver,
-    Target, rebuild,
+    ArchiveError, ArchiveKey, ArchiveReader, PartitionReadiness, RestoreRecord, Seal, Target,
+    rebuild,
 };
 use crate::columns::log_index;
 use crate::pump::tests::fixtures::{GRID, START_MS, TestDatabase, number, open};
@@ -490,7 +490,7 @@ async fn a_database_is_taken_over_once_and_only_at_the_expected_checkpoint() {
         indexes: [(PARTITION, 29)].into(),
     };
     let mut reader = archive.reader().await;
-    let moved = reader.record_restore(&record, TakeOver::Continue).await;
+    let moved = reader.record_restore(&record).await;
     assert!(matches!(moved, Err(ArchiveError::Moved(PARTITION))));
     let count = "SELECT count(*) FROM grid_restores";
     assert_eq!(number(&mut archive.connection, count).await, 0);
@@ -498,23 +498,16 @@ async fn a_database_is_taken_over_once_and_only_at_the_expected_checkpoint() {
         indexes: [(PARTITION, 30)].into(),
         ..record
     };
-    reader
-        .record_restore(&record, TakeOver::Leave)
-        .await
-        .expect("written down");
     assert!(
         opens(&mut archive.connection, 3).await,
         "still the old grid's"
     );
-    reader
-        .record_restore(&record, TakeOver::Continue)
-        .await
-        .expect("taken over");
+    reader.record_restore(&record).await.expect("taken over");
     let is_open = opens(&mut archive.connection, 900).await;
     assert!(!is_open, "the old grid is fenced off, whatever its term");
-    let again = reader.record_restore(&record, TakeOver::Continue).await;
+    let again = reader.record_restore(&record).await;
     assert!(matches!(again, Err(ArchiveError::Moved(PARTITION))));
-    assert_eq!(number(&mut archive.connection, count).await, 2);
+    assert_eq!(number(&mut archive.connection, count).await, 1);
     archive.connection.close().await.expect("closed");
 }
 

@@ -5,14 +5,71 @@
 //! reach one database if they are configured with the same address, or if a node outlives its grid and a new grid's database
 //! reuses the address. A restore transfers the whole database to another grid atomically (see `archive::takeover`).
 
-use sqlx::{Connection, PgConnection};
+use sqlx::{Connection, PgConnection, Row};
 use uuid::Uuid;
 
+use super::connections::PUMP_APPLICATION;
 use super::error::WriteError;
 use crate::columns::partition_number;
 
 /// The advisory lock that serialises inserts of checkpoint rows. The key is arbitrary, but must be unique.
 const CLAIMS_LOCK: i64 = 0x5370_6163_6567_7264;
+
+/// The first key of the shared advisory lock by which a pump's session names its grid. It is arbitrary, but must be unique.
+const SESSION_LOCK: i32 = 0x5370_6163;
+
+/// The second key of that lock.
+fn session_key(grid_id: Uuid) -> i32 {
+    let [.., a, b, c, d] = grid_id.into_bytes();
+    i32::from_be_bytes([a, b, c, d]) & i32::MAX
+}
+
+/// Admits a new session of the pump, unless the database belongs to another grid. A copy that has production's URL therefore runs
+/// no migration, retention or upload there.
+pub(super) async fn admit_session(
+    connection: &mut PgConnection,
+    grid_id: Uuid,
+) -> Result<(), sqlx::Error> {
+    // No statement is prepared, because the address may still turn out to be a pooler's.
+    let key = session_key(grid_id);
+    let lock = format!(
+        "SELECT to_regclass('pump_checkpoint') IS NOT NULL, pg_try_advisory_lock_shared({SESSION_LOCK}, {key})"
+    );
+    let row = sqlx::raw_sql(sqlx::AssertSqlSafe(lock))
+        .fetch_one(&mut *connection)
+        .await?;
+    if !row.try_get::<bool, _>(0)? {
+        return Ok(());
+    }
+    let owners = sqlx::raw_sql("SELECT DISTINCT grid_id FROM pump_checkpoint")
+        .fetch_all(connection)
+        .await?;
+    for row in owners {
+        let found: Uuid = row.try_get(0)?;
+        if found != grid_id {
+            let foreign = WriteError::ForeignGrid {
+                found,
+                expected: grid_id,
+            };
+            return Err(sqlx::Error::Configuration(Box::new(foreign)));
+        }
+    }
+    Ok(())
+}
+
+/// The client addresses of a grid's pumps that are connected. Even an idle or paused pump keeps a session. Older builds name no grid,
+/// so their sessions count for every grid.
+pub(crate) async fn connected_pumps(
+    connection: &mut PgConnection,
+    grid_id: Uuid,
+) -> Result<Vec<String>, sqlx::Error> {
+    sqlx::query_scalar(
+        "SELECT DISTINCT coalesce(host(a.client_addr), 'a local or hidden address') FROM pg_stat_activity a
+         WHERE a.datname = current_database() AND a.application_name = $1 AND a.pid <> pg_backend_pid()
+           AND NOT EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND l.locktype = 'advisory' AND l.objsubid = 2
+                                                    AND l.classid::bigint = $2 AND l.objid::bigint <> $3)",
+    ).bind(PUMP_APPLICATION).bind(SESSION_LOCK).bind(session_key(grid_id)).fetch_all(connection).await
+}
 
 /// Inserts a partition's checkpoint row, unless it exists or the database belongs to another grid.
 pub(super) async fn claim(

@@ -9,12 +9,14 @@
 
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use sqlx::{Connection, Executor, PgConnection};
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
+use uuid::Uuid;
 
+use super::claim::admit_session;
 use crate::database::{Address, wait_for_outage, within};
 
 /// The `application_name` of the pump's sessions.
@@ -48,6 +50,8 @@ pub struct Connections {
     address: Address,
     /// Whether the database serves only one connection at a time.
     is_single: bool,
+    /// The grid whose database every new connection must reach.
+    grid_id: OnceLock<Uuid>,
     /// One permit for each connection that may be open.
     permits: Semaphore,
     idle: Mutex<Vec<OpenConnection>>,
@@ -85,9 +89,14 @@ impl Connections {
             is_single,
             permits: Semaphore::new(permits.min(Semaphore::MAX_PERMITS)),
             idle: Mutex::default(),
+            grid_id: OnceLock::new(),
             waiting: AtomicUsize::new(0),
             is_unreachable: watch::Sender::new(false),
         }))
+    }
+
+    pub(super) fn restrict_to(&self, grid_id: Uuid) {
+        self.grid_id.get_or_init(|| grid_id);
     }
 
     pub(super) fn is_single(&self) -> bool {
@@ -136,6 +145,9 @@ impl Connections {
         self.is_unreachable.send_replace(connected.is_err());
         let mut connection = connected?;
         within(SESSION_WAIT, connection.execute(SESSION)).await?;
+        if let Some(grid_id) = self.grid_id.get() {
+            within(SESSION_WAIT, admit_session(&mut connection, *grid_id)).await?;
+        }
         Ok(OpenConnection {
             connection,
             opened_at: Instant::now(),

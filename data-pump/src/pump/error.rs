@@ -125,8 +125,19 @@ pub enum WriterFailure {
 }
 
 impl WriterFailure {
+    /// Whether [`admit_session`](super::claim::admit_session) found another grid's database.
+    pub(super) fn is_session_refused(&self) -> bool {
+        let (Self::Write(WriteError::Database(error)) | Self::Schema(SchemaError::Database(error))) =
+            self
+        else {
+            return false;
+        };
+        matches!(error, sqlx::Error::Configuration(cause) if cause.is::<WriteError>())
+    }
+
     pub(super) fn needs_operator(&self) -> bool {
         match self {
+            _ if self.is_session_refused() => true,
             Self::Write(error) => !error.is_retryable(),
             Self::Schema(error) => !error.is_retryable(),
             Self::ResyncNeeded => true,

@@ -69,6 +69,7 @@ pub(super) fn access_error(error: &WriterFailure) -> Option<AccessError> {
 impl WriterErrorKind {
     pub(super) fn of(error: &WriterFailure) -> Self {
         match error {
+            _ if error.is_session_refused() => Self::ForeignDatabase,
             WriterFailure::Write(WriteError::Database(error))
             | WriterFailure::Schema(
                 SchemaError::Database(error) | SchemaError::MigrationFailed(error, _),

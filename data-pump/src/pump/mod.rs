@@ -10,7 +10,7 @@
 pub(crate) mod backoff;
 mod batching;
 mod checkpoint_poll;
-mod claim;
+pub(crate) mod claim;
 mod clock;
 pub(crate) mod connections;
 mod control;
@@ -158,6 +158,7 @@ impl Pump {
             options.settings.connections_max,
         )
         .map_err(PumpError::Url)?;
+        connections.restrict_to(options.grid_id);
         let earlier_keys = read_earlier_keys(&options.settings.earlier_ticket_key_files);
         let (stop, stopped) = watch::channel(false);
         let layout = options.client.layout();

@@ -197,6 +197,9 @@ pub(super) async fn act_on_job(
             JobUpdate::GivenUp { number, reason }
         }
         "drop" => JobUpdate::Drop { number },
+        "release" if grid_core::restore::is_staging_id(node.grid_id()) => {
+            return Err(Failure::bad_request("a staging copy cannot be released").into());
+        }
         "release" => JobUpdate::RunBy {
             grid: node.grid_id(),
         },

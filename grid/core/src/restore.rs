@@ -9,8 +9,8 @@ use uuid::Uuid;
 use crate::codec::{self, CodecError};
 use crate::time::Timestamp;
 
-/// The first byte of an entry with a record. Any [directives](crate::directives) precede it.
-const MARKER: u8 = 4;
+/// The first byte of an entry with a record. It is far from the format versions, and any [directives](crate::directives) precede it.
+const MARKER: u8 = 0x7f;
 /// The first half of a staging copy's ID. It has UUID version 8, which no random ID has.
 const STAGING_PREFIX: u128 = 0x57a6_1260_0000_8000;
 

@@ -29,6 +29,23 @@ fn problem(jobs: &Jobs) -> JobProblem {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_outward_job_starts_only_after_the_release() {
+    static PUBLISH: JobSpec = JobSpec::internal("publish", "publishes")
+        .every(MINUTE)
+        .outward();
+    let jobs = Jobs::default();
+    jobs.set_held(true);
+    let mut task = jobs.run(&PUBLISH, |job| async move { job.finish() });
+    tokio::time::timeout(60 * MINUTE, &mut task)
+        .await
+        .expect_err("held");
+    assert_eq!(states(&jobs), [JobState::Idle]);
+    jobs.set_held(false);
+    task.await;
+    assert!(jobs.statuses().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_failure_counts_after_its_grace_period_and_until_a_success_or_a_leader_change() {
     let jobs = Jobs::default();
     let job = jobs.register(&UPLOAD);

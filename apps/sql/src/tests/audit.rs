@@ -2,7 +2,7 @@
 
 mod edits;
 
-use data_pump::archive::{ArchiveReader, RestoreRecord, TakeOver};
+use data_pump::archive::{ArchiveReader, RestoreRecord};
 use data_pump::audit::*;
 use data_pump::internals::{Signing, WritePosition};
 use data_pump::pump::ChangePosition;
@@ -429,7 +429,7 @@ async fn a_restored_grid_goes_on_with_the_chain_and_signs_the_seam() {
         };
         let reader = ArchiveReader::connect(&Apps, &database.database.url, Vec::new()).await;
         let mut reader = reader.expect("connected");
-        let given = reader.record_restore(&record, TakeOver::Continue).await;
+        let given = reader.record_restore(&record).await;
         given.expect("taken over");
         reader.close().await;
         let restores = report(&database).await.partitions[0].restores.clone();

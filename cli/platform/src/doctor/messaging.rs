@@ -4,7 +4,7 @@ use grid::PostStatus;
 
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, UndecodedMessages};
-use crate::recovery::outbox_hold::held_partitions;
+use crate::recovery::outbox_hold::{held_partitions, is_staging};
 
 /// Delivery takes milliseconds, so a message this old has no reachable receiver.
 const MESSAGE_WAIT_MS_MAX: u64 = 60_000;
@@ -112,7 +112,8 @@ fn failed_jobs(subject: &str, post: &PostStatus) -> Option<Finding> {
 
 /// Also reported while no job is open: the next payment would be held.
 fn held(observed: &Observations) -> Option<Finding> {
-    let held = held_partitions(observed.statuses().map(|(_, status)| status));
+    let statuses = observed.statuses().map(|(_, status)| status);
+    let held = held_partitions(statuses.filter(|status| !is_staging(status)));
     let owner = held.values().next()?.owner;
     let open_jobs: u64 = held.values().map(|partition| partition.open_jobs).sum();
     let partitions: Vec<String> = held.keys().map(u32::to_string).collect();
@@ -120,7 +121,7 @@ fn held(observed: &Observations) -> Option<Finding> {
         code: "errands_held",
         severity: Severity::Warning,
         subject: "the grid".to_owned(),
-        cause: "it was restored and holds its outbox jobs, new ones too: no payment, refund, email or webhook goes out".to_owned(),
+        cause: "it was restored and holds its outbox jobs, new ones too: no payment, refund, email, webhook, exported event or scheduled backup goes out".to_owned(),
         evidence: vec![format!(
             "partitions {} belong to grid {owner}, with {open_jobs} open jobs",
             partitions.join(", ")

@@ -20,14 +20,16 @@ use cli_shared::failure::Failure;
 use cli_shared::output::Output;
 use grid::backup::{check_snapshot_as, scan_snapshot};
 use grid::elastic::Policy;
+use grid_core::restore::{is_staging_id, staging_id};
 use grid_core::{PartitionId, SpaceKind};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::application::Build;
+use crate::common::time_format::to_jiff;
 use crate::recovery::backup_download::{CopiedFile, copy_all, file_name};
-use crate::recovery::new_grid::{NewGrid, clean_up};
-use crate::recovery::outbox_hold::RESTORE_NOTICE;
+use crate::recovery::new_grid::{NewGrid, clean_up, load_state};
+use crate::recovery::outbox_hold::notice;
 use crate::recovery::restore_keys::{self, RestoreKey, TICKET_KEY, write_synced};
 use crate::recovery::salvage::Losses;
 use crate::status::cluster::ClusterStatus;
@@ -110,6 +112,9 @@ pub(crate) struct NewGridArgs {
     /// ID of the new grid, which no grid may have had before [default: random]
     #[arg(long, value_name = "UUID")]
     grid_id: Option<Uuid>,
+    /// Create a staging copy, which has its own keys, simulates payments and can never affect the original
+    #[arg(long, conflicts_with = "grid_id")]
+    staging: bool,
 }
 
 /// The result of a restore.
@@ -369,12 +374,37 @@ pub(crate) fn restore(
     }
     let mut new = NewGrid::begin(build, context, manifest.partitions, options.nodes, config)?;
     new.grid_id = options.grid_id.unwrap_or(new.grid_id);
+    if options.staging || is_staging_id(manifest.grid_id.as_u128()) {
+        new.grid_id = staging_id(new.grid_id);
+    }
+    let space = build.select(!manifest.no_apps)?.sql().kind().space();
+    let load = |file: &BackupFile| {
+        load_state(
+            space,
+            &directory.join(&file.file),
+            manifest.grid_id,
+            PartitionId(file.partition),
+        )
+    };
+    let mut state_at = manifest
+        .created_at
+        .parse::<jiff::Timestamp>()
+        .map_err(|error| unusable(directory, &format!("has a damaged manifest: {error}")))?;
+    // A salvaged replica may be far older than its backup.
+    for file in manifest.files.iter().filter(|_| manifest.salvage.is_some()) {
+        let clock = load(file)?.clock();
+        if clock.as_millis() > 0 {
+            state_at = state_at.min(to_jiff(clock));
+        }
+    }
+    let record = new.record(manifest.grid_id, state_at);
     let bar = context
         .output
         .bar(manifest.partitions.into(), "partitions restored");
     for file in bar.wrap_iter(manifest.files.iter()) {
-        let source = directory.join(&file.file);
-        new.install_snapshot(PartitionId(file.partition), manifest.grid_id, &source)?;
+        let mut state = load(file)?;
+        state.mark_restored(record);
+        new.install_state(&*state)?;
     }
     new.install_copies(directory)?;
     let (mut policy, mut dropped_never_lead) = (None, Vec::new());
@@ -386,9 +416,13 @@ pub(crate) fn restore(
     if manifest.ticket_key && !keys.iter().any(|(name, _)| *name == TICKET_KEY) {
         return Err(unusable(directory, "lacks its ticket key"));
     }
+    let keys = super::staging::keys_for(new.grid_id, keys)?;
     restore_keys::write_all(context.data_dir.path(), &keys)?;
     let (grid_id, path) = (new.grid_id, new.path());
-    let earlier_ticket_keys = restore_keys::copy_earlier(directory, &path)?;
+    let earlier_ticket_keys = match record.is_staging {
+        true => Vec::new(),
+        false => restore_keys::copy_earlier(directory, &path)?,
+    };
     new.finish(!manifest.no_apps)?;
     super::clock::warn_if_behind(manifest.created_at.parse::<jiff::Timestamp>().ok());
     Ok(RestoredBackup {
@@ -402,7 +436,7 @@ pub(crate) fn restore(
         policy,
         dropped_never_lead,
         earlier_ticket_keys,
-        notice: RESTORE_NOTICE,
+        notice: notice(grid_id),
         salvage: manifest.salvage,
     })
 }

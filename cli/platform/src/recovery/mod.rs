@@ -13,4 +13,5 @@ pub(crate) mod restore_backup;
 pub(crate) mod restore_keys;
 pub(crate) mod restore_partitions;
 pub(crate) mod salvage;
+pub(crate) mod staging;
 pub(crate) mod torn_messages;

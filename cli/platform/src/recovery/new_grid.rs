@@ -3,6 +3,8 @@
 //! `grid.json` is written last; until then the directory holds no grid. The seeded node directories are removed on failure.
 //! After a crash, they must be removed by hand.
 
+use std::fs::File;
+use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -12,10 +14,12 @@ use cli_shared::data_dir::{DataDir, GridFile, NodeEntry, UpLock};
 use cli_shared::failure::Failure;
 use grid::Founding;
 use grid::backup::{
-    Planting, founding_holders, plant_partition, plant_policy, plant_snapshot, remove_planted,
+    Planting, founding_holders, plant_partition, plant_policy, plant_snapshot, read_snapshot_as,
+    remove_planted,
 };
 use grid::elastic::Policy;
-use grid_core::{Partition, PartitionId};
+use grid_core::restore::is_staging_id;
+use grid_core::{Partition, PartitionId, Restore, SpaceKind, Timestamp};
 use uuid::Uuid;
 
 use crate::application::Build;
@@ -95,27 +99,31 @@ impl NewGrid {
         founding_holders(partition, &ids, self.partitions, self.replicas)
     }
 
-    /// Installs another grid's snapshot on every node that will hold the partition. Blocking.
-    pub(crate) fn install_snapshot(
-        &self,
-        partition: PartitionId,
-        from_grid: Uuid,
-        source: &Path,
-    ) -> anyhow::Result<()> {
-        let holders = self.holders(partition);
-        let planting = self.planting(partition, from_grid, &holders);
-        for node in &holders {
-            plant_snapshot(source, &self.data_dir.node(*node), planting)
-                .map_err(|error| Failure::DataDirectory(error.to_string()))?;
-        }
-        Ok(())
+    /// The record for every partition's state, which holds the grid's outward effects.
+    pub(super) fn record(&self, from_grid: Uuid, state_at: jiff::Timestamp) -> Restore {
+        let (now, is_staging) = (
+            timestamp(jiff::Timestamp::now()),
+            is_staging_id(self.grid_id.as_u128()),
+        );
+        Restore::new(
+            self.grid_id,
+            from_grid,
+            timestamp(state_at),
+            now,
+            is_staging,
+        )
     }
 
     /// Installs a state on every node that will hold its partition, and returns one of the files. Blocking.
     pub(crate) fn install_state(&self, state: &dyn Partition) -> anyhow::Result<PathBuf> {
         let partition = state.partition();
         let holders = self.holders(partition);
-        let planting = self.planting(partition, self.grid_id, &holders);
+        let planting = Planting {
+            from_grid: self.grid_id.as_u128(),
+            grid_id: self.grid_id.as_u128(),
+            partition,
+            voters: &holders,
+        };
         let mut first: Option<PathBuf> = None;
         for node in &holders {
             let node_dir = self.data_dir.node(*node);
@@ -161,20 +169,6 @@ impl NewGrid {
         Ok(policy)
     }
 
-    fn planting<'a>(
-        &self,
-        partition: PartitionId,
-        from_grid: Uuid,
-        voters: &'a [u64],
-    ) -> Planting<'a> {
-        Planting {
-            from_grid: from_grid.as_u128(),
-            grid_id: self.grid_id.as_u128(),
-            partition,
-            voters,
-        }
-    }
-
     /// Writes `grid.json`, which completes the grid.
     pub(crate) fn finish(mut self, has_apps: bool) -> anyhow::Result<()> {
         let founding = Founding {
@@ -192,6 +186,27 @@ impl NewGrid {
         self.is_finished = true;
         Ok(())
     }
+}
+
+pub(super) fn timestamp(at: jiff::Timestamp) -> Timestamp {
+    Timestamp::from_millis(u64::try_from(at.as_millisecond()).unwrap_or(0))
+}
+
+/// Loads a snapshot that `grid_id` wrote. Blocking.
+pub(super) fn load_state(
+    space: &dyn SpaceKind,
+    path: &Path,
+    grid_id: Uuid,
+    partition: PartitionId,
+) -> anyhow::Result<Box<dyn Partition>> {
+    let (mut input, name) = (BufReader::new(File::open(path)?), path.to_string_lossy());
+    Ok(read_snapshot_as(
+        space,
+        &mut input,
+        &name,
+        grid_id.as_u128(),
+        partition,
+    )?)
 }
 
 /// Removes the directory of a failed backup or restore.

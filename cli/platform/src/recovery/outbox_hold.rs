@@ -1,18 +1,28 @@
-//! The hold on a restored grid's outbox: finding it, and releasing it on every partition.
+//! The hold on a restored grid's outward effects: finding it, applying it to a node's jobs, and releasing it on every partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
-use grid::NodeStatus;
+use grid::jobs::JobSpec;
+use grid::{NodeClient, NodeStatus};
+use grid_core::restore::is_staging_id;
+use tokio_util::task::AbortOnDropHandle;
+use uuid::Uuid;
 
 use crate::status::cluster::ClusterStatus;
 
-/// Printed after a restore.
-pub(crate) const RESTORE_NOTICE: &str = "The restored grid holds its outbox jobs (payments, refunds, emails, webhooks), new ones too, so that no \
+const RESTORE_NOTICE: &str = "The restored grid holds its payments, refunds, emails, webhooks, export, scheduled backups and scaling, so that no \
      customer is charged twice. Once the old grid is gone for good, start this one and run `grid outbox release`";
 
+static JOB: JobSpec = JobSpec::internal(
+    "restore_hold",
+    "holds outward jobs until a restored grid is released",
+);
+
+/// How long a held node waits for the others' statuses, and between two rounds.
+const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 /// The timeout per gateway.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a release waits for partitions without a leader.
@@ -45,6 +55,46 @@ pub(crate) fn held_partitions<'a>(
     held
 }
 
+/// Printed after a restore.
+pub(crate) fn notice(grid_id: Uuid) -> &'static str {
+    match is_staging_id(grid_id.as_u128()) {
+        true => super::staging::NOTICE,
+        false => RESTORE_NOTICE,
+    }
+}
+
+pub(crate) fn is_staging(status: &NodeStatus) -> bool {
+    Uuid::try_parse(&status.grid_id).is_ok_and(|id| is_staging_id(id.as_u128()))
+}
+
+/// Whether the grid must have no outward effects. `None` until a replica reports a state.
+pub(crate) fn is_held<'a>(statuses: impl Iterator<Item = &'a NodeStatus>) -> Option<bool> {
+    let statuses: Vec<&NodeStatus> = statuses.collect();
+    let has_state = statuses
+        .iter()
+        .flat_map(|node| &node.replicas)
+        .any(|replica| replica.applied_index > 0);
+    has_state.then(|| !held_partitions(statuses.into_iter()).is_empty())
+}
+
+/// Holds a node's outward jobs until the grid is known not to be held. A node that joins has no replica of its own to ask.
+pub(crate) fn hold_jobs(node: &NodeClient) -> AbortOnDropHandle<()> {
+    let (jobs, node) = (node.jobs(), node.clone());
+    jobs.set_held(true);
+    AbortOnDropHandle::new(jobs.start(&JOB, |job| async move {
+        while node.jobs().is_held() && !is_staging_id(node.grid_id()) {
+            let nodes = node.cluster_status(Instant::now() + STATUS_INTERVAL).await;
+            let held = is_held(nodes.iter().filter_map(|node| node.status.as_ref()));
+            match held {
+                Some(false) => node.jobs().set_held(false),
+                Some(true) => tokio::time::sleep(STATUS_INTERVAL).await,
+                None => tokio::time::sleep(RETRY_PAUSE).await,
+            }
+        }
+        job.finish();
+    }))
+}
+
 /// Releases every held partition, and returns how many there were. Safe to repeat.
 ///
 /// # Errors
@@ -54,6 +104,10 @@ pub(crate) async fn release(api: &Api) -> anyhow::Result<usize> {
     let mut released = BTreeSet::new();
     loop {
         let cluster = ClusterStatus::fetch(api).await?;
+        if cluster.statuses().any(is_staging) {
+            let text = "a staging copy cannot be released; to replace production, restore again without --staging";
+            return Err(Failure::refused("staging_copy", text.to_owned()).into());
+        }
         let held = held_partitions(cluster.statuses());
         // A partition whose nodes are all down reports nothing, and must not pass for released.
         let reported = cluster.partitions();

@@ -12,7 +12,7 @@
 //! it was last transferred to.
 //!
 //! In a point-in-time restore, the tables contain later changes, so the new grid cannot continue with them. The database stays
-//! with the old grid.
+//! with the old grid. Such a restore, like that of a staging copy, only reads it.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -26,16 +26,17 @@ use cli_shared::failure::Failure;
 use cli_shared::rolling::millis;
 use data_pump::archive::{
     ArchiveError, ArchiveExtent, ArchiveKey, ArchiveReader, Cut, MessageHistory, PartitionExtent,
-    PartitionReadiness, RestoreRecord, TakeOver, Target,
+    PartitionReadiness, RestoreRecord, Target,
 };
-use grid_core::{PartitionId, Timestamp};
+use grid_core::PartitionId;
+use grid_core::restore::{is_staging_id, staging_id};
 use serde::Serialize;
 use uuid::Uuid;
 
 use crate::application::Build;
 use crate::common::to_failure::ToFailure;
 use crate::comparison;
-use crate::recovery::new_grid::NewGrid;
+use crate::recovery::new_grid::{NewGrid, timestamp};
 use crate::recovery::restore_backup::{BackupReport, BackupSource, database_failure};
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
 use crate::recovery::restore_partitions::{BackupState, Job, RestoredPartition, Restorer};
@@ -62,6 +63,9 @@ pub(crate) struct RestoreArgs {
     /// to the old grid, so the new grid needs another database
     #[arg(long, value_name = "TIME")]
     until: Option<jiff::Timestamp>,
+    /// Create a staging copy, which has its own keys, simulates payments and can never affect the original. The database is only read
+    #[arg(long)]
+    staging: bool,
     /// Restore even if the old grid may have accepted commands that never reached the database
     #[arg(long)]
     accept_data_loss: bool,
@@ -76,6 +80,12 @@ pub(crate) struct RestoreArgs {
     /// The old grid's ticket.key, if you restore without the other keys
     #[arg(long, value_name = "FILE")]
     ticket_key: Option<PathBuf>,
+}
+
+impl RestoreArgs {
+    fn takes_database(&self) -> bool {
+        self.until.is_none() && !self.staging
+    }
 }
 
 /// The result of a restore from the database.
@@ -120,6 +130,9 @@ struct MissingData {
 impl ToFailure for ArchiveError {
     fn failure(self) -> Failure {
         let hint = match &self {
+            ArchiveError::GridRunning(_) => {
+                return Failure::refused("grid_running", self.to_string());
+            }
             ArchiveError::NoArchive => {
                 "; a grid of this build writes one, unless pump.archive is off"
             }
@@ -266,7 +279,7 @@ async fn survey(
         Some(_) => database_failure(error),
         None => error.failure(),
     })?;
-    if options.until.is_none() {
+    if options.takes_database() {
         reader.wait_for_pumps().await.map_err(ToFailure::failure)?;
     }
     let extent = match backup.as_mut() {
@@ -280,7 +293,13 @@ async fn survey(
         }
         None => assess(&extent)?,
     };
-    missing_data.check(options.accept_data_loss)?;
+    missing_data.check(options.accept_data_loss || options.staging)?;
+    if options.takes_database() {
+        reader
+            .check_stopped(extent.grid_id)
+            .await
+            .map_err(ToFailure::failure)?;
+    }
     for found in &extent.by_partition {
         if backup_state(backup.as_ref(), found).is_some() {
             continue;
@@ -324,7 +343,11 @@ pub(crate) async fn restore(
     let has_apps = has_apps.map_err(|error| comparison::database(&error))?;
     let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
     let config = options.config.as_deref();
-    let new = NewGrid::begin(build, context, extent.partitions, options.nodes, config)?;
+    let mut new = NewGrid::begin(build, context, extent.partitions, options.nodes, config)?;
+    if options.staging || is_staging_id(extent.grid_id.as_u128()) {
+        new.grid_id = staging_id(new.grid_id);
+    }
+    let keys = super::staging::keys_for(new.grid_id, keys)?;
     if let Some(directory) = &options.backup {
         new.install_copies(directory)?;
     }
@@ -338,10 +361,11 @@ pub(crate) async fn restore(
     let (partitions, cut) =
         restore_partitions(options, &extent, backup.as_ref(), &restorer).await?;
     let torn = TornMessages::list(&restorer, &cut).await?;
-    let take_over = match options.until {
-        Some(_) => TakeOver::Leave,
-        None => TakeOver::Continue,
-    };
+    let is_complete = options.until.is_none() && missing_data.is_empty();
+    let state_at = state_time(&partitions, backup.as_ref(), is_complete);
+    let marker = restorer.new.record(extent.grid_id, state_at);
+    restorer.mark(&partitions, marker).await?;
+    let continued = options.takes_database();
     let mut record = RestoreRecord {
         by: context.user.to_string(),
         from_grid: extent.grid_id,
@@ -360,15 +384,15 @@ pub(crate) async fn restore(
     };
     let mut report = None;
     if let Some(backup) = backup {
-        report = Some(backup.prepare_takeover(&restorer).await?);
+        report = Some(backup.prepare_takeover(&restorer, continued).await?);
         record.indexes = backup.checkpoints;
     }
-    let (mut reader, _bar) = restorer.begin_step("updating the database").await?;
-    reader
-        .record_restore(&record, take_over)
-        .await
-        .map_err(ToFailure::failure)?;
-    reader.close().await;
+    if continued {
+        let (mut reader, _bar) = restorer.begin_step("updating the database").await?;
+        let recorded = reader.record_restore(&record).await;
+        recorded.map_err(ToFailure::failure)?;
+        reader.close().await;
+    }
     write_all(context.data_dir.path(), &keys)?;
     let new = Arc::into_inner(restorer.new).context("a partition is still being restored")?;
     let (grid_id, data_dir) = (new.grid_id, new.path());
@@ -380,7 +404,7 @@ pub(crate) async fn restore(
         nodes: options.nodes,
         data_dir,
         until: options.until,
-        continued: take_over == TakeOver::Continue,
+        continued,
         accepted_data_loss: !missing_data.is_empty(),
         missing_entries: missing_data.known_entries,
         keys: keys.into_iter().map(|(name, _)| name).collect(),
@@ -400,8 +424,24 @@ fn check_clock(extent: &ArchiveExtent, partitions: &[RestoredPartition]) {
     super::clock::warn_if_behind(written.chain(logged));
 }
 
-fn timestamp(at: jiff::Timestamp) -> Timestamp {
-    Timestamp::from_millis(u64::try_from(at.as_millisecond()).unwrap_or(0))
+/// The time up to which every partition is complete. After a crash, that is known only of a backup and of each last entry.
+fn state_time(
+    partitions: &[RestoredPartition],
+    backup: Option<&BackupSource>,
+    is_complete: bool,
+) -> jiff::Timestamp {
+    let times = partitions
+        .iter()
+        .map(|one| one.at)
+        .filter(|at| at.as_millisecond() > 0);
+    let logged = if is_complete {
+        times.max()
+    } else {
+        times.min()
+    };
+    logged
+        .max(backup.and_then(BackupSource::created_at))
+        .unwrap_or_default()
 }
 
 /// How far a partition is to be restored.

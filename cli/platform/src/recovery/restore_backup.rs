@@ -84,6 +84,10 @@ impl BackupSource {
         self.manifest.ticket_key.then(|| self.directory.clone())
     }
 
+    pub(super) fn created_at(&self) -> Option<jiff::Timestamp> {
+        self.manifest.created_at.parse().ok()
+    }
+
     /// Chooses each partition's source, and returns how far the two sources reach together.
     pub(super) async fn combine(
         &mut self,
@@ -140,6 +144,7 @@ impl BackupSource {
     pub(super) async fn prepare_takeover(
         &self,
         restorer: &Restorer,
+        takes_database: bool,
     ) -> anyhow::Result<BackupReport> {
         let mut dropped_never_lead = Vec::new();
         if let Some(old) = &self.manifest.policy {
@@ -155,12 +160,14 @@ impl BackupSource {
                 last_index: file.index,
             })
             .collect();
-        let behind: Vec<u32> = gaps.iter().map(|gap| gap.partition).collect();
-        let mut operator = PumpOperator::connect(&restorer.database_url)
-            .await
-            .map_err(ToFailure::failure)?;
-        operator.refill(&behind).await.map_err(ToFailure::failure)?;
-        operator.close().await;
+        if takes_database {
+            let behind: Vec<u32> = gaps.iter().map(|gap| gap.partition).collect();
+            let mut operator = PumpOperator::connect(&restorer.database_url)
+                .await
+                .map_err(ToFailure::failure)?;
+            operator.refill(&behind).await.map_err(ToFailure::failure)?;
+            operator.close().await;
+        }
         let rolled_back = self
             .states
             .iter()

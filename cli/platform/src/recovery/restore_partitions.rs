@@ -1,7 +1,5 @@
 //! Rebuilds partitions from the log archive or a backup, several at a time, and installs them on the nodes of a new grid.
 
-use std::fs::File;
-use std::io::BufReader;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
@@ -10,8 +8,7 @@ use cli_shared::failure::Failure;
 use cli_shared::output::Output;
 use cli_shared::rolling::millis;
 use data_pump::archive::{ArchiveKey, ArchiveReader, DiscardedTail, MessageHistory, Target};
-use grid::backup::read_snapshot_as;
-use grid_core::{Partition, PartitionId};
+use grid_core::{Partition, PartitionId, Restore};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -20,7 +17,7 @@ use uuid::Uuid;
 
 use crate::common::time_format::to_jiff;
 use crate::common::to_failure::ToFailure;
-use crate::recovery::new_grid::NewGrid;
+use crate::recovery::new_grid::{NewGrid, load_state};
 
 /// The lower bound of partitions restored concurrently, regardless of the number of cores.
 const AT_A_TIME_MIN: usize = 2;
@@ -175,11 +172,34 @@ impl Restorer {
     ) -> anyhow::Result<Box<dyn Partition>> {
         let space = self.sql.kind().space();
         let reading = tokio::task::spawn_blocking(move || {
-            let mut input = BufReader::new(File::open(&backup.path)?);
-            let (name, grid_id) = (backup.path.to_string_lossy(), backup.grid_id.as_u128());
-            read_snapshot_as(space, &mut input, &name, grid_id, partition)
+            load_state(space, &backup.path, backup.grid_id, partition)
         });
-        Ok(reading.await??)
+        reading.await?
+    }
+
+    /// Adds the record to the installed states. Its time is known only once all of them are rebuilt.
+    pub(super) async fn mark(
+        &self,
+        partitions: &[RestoredPartition],
+        restore: Restore,
+    ) -> anyhow::Result<()> {
+        let bar = self
+            .output
+            .bar(partitions.len() as u64, "partitions put on hold");
+        for one in partitions {
+            let (space, new) = (self.sql.kind().space(), Arc::clone(&self.new));
+            let (partition, path) = (PartitionId(one.partition), one.snapshot.clone());
+            let marking = tokio::task::spawn_blocking(move || {
+                let mut state = load_state(space, &path, new.grid_id, partition)?;
+                state.mark_restored(restore);
+                new.remove_partition(partition)?;
+                new.install_state(&*state)
+            });
+            marking.await??;
+            bar.inc(1);
+        }
+        bar.finish_and_clear();
+        Ok(())
     }
 
     /// The permit is held until all writes finish, even if the task is cancelled.

@@ -5,7 +5,6 @@
 
 mod batched_results;
 pub(crate) mod health;
-mod ownership;
 pub(crate) mod progress;
 mod queues;
 pub(crate) mod schedule;
@@ -22,6 +21,7 @@ use futures_util::{FutureExt, StreamExt};
 use grid::jobs::{Job, JobSpec};
 use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
+use grid_core::restore::is_staging_id;
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::messages::{Task, decode_task};
 use processing_unit::units::requests::service_receiver;
@@ -34,7 +34,6 @@ use crate::job_runner::{JobRunner, RunningJob};
 use crate::webhooks::WebhookSender;
 use batched_results::{BatchedResults, RECHECK_AFTER};
 use health::QueueHealth;
-use ownership::RestoreHold;
 use progress::{ExternalServices, Progress};
 use queues::Queues;
 use schedule::{ErrorUpdate, JobId, JobProfile, JobState, NextAttempt};
@@ -57,6 +56,8 @@ pub struct Outbox {
     /// Without it, no webhook and no request of a unit is sent.
     webhooks: Option<WebhookSender>,
     progress: Progress,
+    /// See [`JobRunner::simulate`].
+    pages_url: String,
 }
 
 impl Outbox {
@@ -70,7 +71,13 @@ impl Outbox {
             runner,
             webhooks,
             progress: Progress::default(),
+            pages_url: String::new(),
         }
+    }
+
+    #[must_use]
+    pub fn with_pages_url(self, pages_url: String) -> Self {
+        Self { pages_url, ..self }
     }
 
     pub fn services(&self) -> ExternalServices {
@@ -127,7 +134,6 @@ async fn run(
     let mut queues = Queues::new(outbox.progress());
     // The highest job number of each partition that is already queued.
     let mut last_queued: BTreeMap<PartitionId, u64> = BTreeMap::new();
-    let mut restore_hold = RestoreHold::default();
     let mut urls = webhook_jobs::AssignedUrls::default();
     let mut scan_at = Instant::now();
     loop {
@@ -151,20 +157,16 @@ async fn run(
             queue_health.refresh(&outbox.progress);
             scheduler.succeeded();
         }
-        scan(
-            &client,
-            &outbox,
-            &mut queues,
-            &mut last_queued,
-            &mut restore_hold,
-        )
-        .await;
+        scan(&client, &outbox, &mut queues, &mut last_queued).await;
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
         queues.start_due(|queue, job_id, job_state| {
             let job = client.job(job_id.0, job_id.1)?;
             let (client, outbox, batch) = (client.clone(), Arc::clone(&outbox), batch.clone());
             let reporter = queue_health.job_of(queue);
             Some(async move {
+                if is_staging_id(client.grid_id()) {
+                    return simulate(&client, &outbox, job_id.0, &job).await;
+                }
                 attempt(&client, &outbox, &batch, job_id, &job, job_state, reporter).await
             })
         });
@@ -191,7 +193,6 @@ async fn scan(
     outbox: &Outbox,
     queues: &mut Queues,
     last_queued: &mut BTreeMap<PartitionId, u64>,
-    restore_hold: &mut RestoreHold,
 ) {
     let now = Instant::now();
     let is_full_scan = last_queued.is_empty();
@@ -205,11 +206,12 @@ async fn scan(
         else {
             continue;
         };
-        // `grid` is the grid that owns the partition's jobs. Another ID means a restore that is not yet released; see `ownership`.
+        // `grid` is the grid that owns the partition's jobs. Another ID means a restore that is not yet released.
         match grid {
+            _ if is_staging_id(client.grid_id()) => {}
             Some(grid) if grid != client.grid_id() => continue,
             Some(_) => {}
-            None if page.is_empty() || restore_hold.is_active(client).await => continue,
+            None if page.is_empty() || client.jobs().is_held() => continue,
             None => {
                 let grid = client.grid_id();
                 // Claim the jobs, and queue them in this same scan: a unit's request could expire before the next scan.
@@ -235,6 +237,26 @@ async fn scan(
     if is_full_scan {
         queues.retain(&BTreeSet::from_iter(open_jobs));
     }
+}
+
+/// Ends a staging copy's job without running it.
+async fn simulate(
+    client: &GridClient<Platform>,
+    outbox: &Outbox,
+    partition: PartitionId,
+    job: &OutboxJob,
+) -> Option<NextAttempt> {
+    let number = job.number;
+    let update = match outbox.runner.simulate(&job.body, &outbox.pages_url) {
+        Some(result) => JobUpdate::Done { number, result },
+        None => JobUpdate::Drop { number },
+    };
+    let is_committed = commit_update(client, partition, update).await;
+    (!is_committed).then(|| NextAttempt {
+        job_state: JobState::default(),
+        pause: BUSY_PAUSE,
+        error: ErrorUpdate::Unchanged,
+    })
 }
 
 /// Attempts a job. Returns its next attempt, or `None` if it has ended.

@@ -80,10 +80,7 @@ async fn a_tear_before_the_newest_snapshots_is_listed_once_and_left_out() {
             snapshot,
         }],
     };
-    reader
-        .record_restore(&record, TakeOver::Continue)
-        .await
-        .expect("taken over");
+    reader.record_restore(&record).await.expect("taken over");
     let again = archive.rebuild(upto(60)).await.expect("rebuilt");
     assert_eq!(
         (again.base_index, again.proven_index, again.state.hash()),

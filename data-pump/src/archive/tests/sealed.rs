@@ -162,7 +162,7 @@ async fn a_part_from_another_grids_database_is_refused() {
         indexes: [(PARTITION, 20)].into(),
     };
     let mut reader = archive.reader().await;
-    let given = reader.record_restore(&record, TakeOver::Continue).await;
+    let given = reader.record_restore(&record).await;
     given.expect("taken over");
     archive
         .rebuild(upto(20))

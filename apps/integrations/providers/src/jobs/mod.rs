@@ -2,6 +2,7 @@
 
 mod mail;
 mod payments;
+mod staging;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -44,7 +45,7 @@ static PAYMENTS: JobSpec = JobSpec::new(
      which resume automatically",
 )
 .grace(QUEUE_GRACE)
-.explained_by(&["provider_away"]);
+.explained_by(&["provider_away"]).outward();
 static NOTIFICATIONS: JobSpec = JobSpec::new(
     "notifications",
     "sends emails and pushes",
@@ -52,12 +53,13 @@ static NOTIFICATIONS: JobSpec = JobSpec::new(
      pending jobs, which resume automatically",
 )
 .grace(QUEUE_GRACE)
-.explained_by(&["mail_server_away"]);
+.explained_by(&["mail_server_away"]).outward();
 /// A failed probe prolongs its service's outage, which has its own finding.
 static PROBES: JobSpec = JobSpec::internal(
     "service_probes",
     "checks whether idle services have recovered",
-);
+)
+.outward();
 
 /// The outside services that the applications' jobs use.
 #[derive(Clone, Debug, Default)]
@@ -164,6 +166,16 @@ impl JobRunner for AppJobRunner {
 
     fn attempt<'a>(&'a self, running: RunningJob<'a>) -> BoxFuture<'a, Step> {
         Box::pin(self.run(running))
+    }
+
+    fn simulate(&self, body: &[u8], pages_url: &str) -> Option<Vec<u8>> {
+        let Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) = decode_task(body)
+        else {
+            return None;
+        };
+        Some(processing_unit::jobs::encode_result(&staging::result_of(
+            &task, pages_url,
+        )))
     }
 
     fn is_down(&self, queue: QueueSpec) -> bool {

@@ -141,10 +141,16 @@ async fn run_until_end(
     audit_log::open(&directory)
         .map_err(|error| anyhow::anyhow!("the audit log cannot be written: {error}"))?;
     container::warn(&settings.gateway.identity);
+    isolate_if_staging(
+        args.grid_id.unwrap_or_default().as_u128(),
+        &args,
+        &mut settings,
+    );
     let telemetry = Telemetry::start(&settings.tracing, &format!("gateway-{}", random_uuid()?))?;
 
     let starting = async {
         let connection = connect(build, &args, &settings).await?;
+        isolate_if_staging(connection.client().grid_id(), &args, &mut settings);
         let apps = select_apps(build, &args, &mut settings, connection.has_apps())?;
         let extension =
             apps.extend_server(ServerKind::StandaloneGateway, &settings, &app_settings)?;
@@ -236,6 +242,14 @@ fn apply_flags(args: &GatewayArgs, settings: &mut Settings) {
     }
     if let Some(url) = &args.payments {
         settings.payments.provider_url = Some(url.clone());
+    }
+}
+
+/// The keys stay as given: the nodes refuse a gateway that has production's.
+fn isolate_if_staging(grid_id: u128, args: &GatewayArgs, settings: &mut Settings) {
+    if grid_core::restore::is_staging_id(grid_id) {
+        crate::recovery::staging::isolate(settings);
+        settings.gateway.public_url.clone_from(&args.public_url);
     }
 }
 

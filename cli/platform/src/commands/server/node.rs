@@ -15,6 +15,7 @@ use data_pump::pump::spool_files;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{GridClient, GridNode, KeyOperation, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, KeyRing, PumpSettings, Settings};
+use grid_core::restore::is_staging_id;
 use processing_unit::Platform;
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
@@ -38,6 +39,7 @@ use crate::monitor::{self, MonitorOptions};
 use crate::process::container;
 use crate::process::open_files;
 use crate::recovery::offsite::schedule::Schedule;
+use crate::recovery::{outbox_hold, staging};
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
 use crate::security::keys::{read_identity_key, read_server_keys};
@@ -86,7 +88,7 @@ pub(crate) async fn run(
 async fn run_until_end(
     build: Build,
     context: &Context,
-    args: NodeArgs,
+    mut args: NodeArgs,
     join: Option<JoinChannels>,
     control: &mut ControlInputs,
 ) -> anyhow::Result<()> {
@@ -95,6 +97,7 @@ async fn run_until_end(
         join.started
     });
     let (mut settings, app_settings, ignored) = settings(build, &args)?;
+    isolate_if_staging(&mut args, &mut settings)?;
     let apps = build.select(settings.cluster.apps)?;
     grid::align_timers(Duration::from_millis(
         settings.cluster.heartbeat_interval_ms,
@@ -116,6 +119,7 @@ async fn run_until_end(
     let extension = apps.extend_server(ServerKind::Node, &settings, &app_settings)?;
     let starting = async {
         let node = start_node(apps, &args, &settings).await?;
+        let hold = outbox_hold::hold_jobs(&node.client());
         if let Some(url) = &database_url {
             pump_checkpoints::report_to_replicas(&node.client(), args.grid_id, url).await;
         }
@@ -133,9 +137,9 @@ async fn run_until_end(
             mode,
         )
         .await?;
-        anyhow::Ok((node, gateway))
+        anyhow::Ok((node, gateway, hold))
     };
-    let (node, gateway) = tokio::select! {
+    let (node, gateway, hold) = tokio::select! {
         ready = starting => ready?,
         // Nothing has been acknowledged yet, and the log is crash-safe.
         _ = control.next_stop() => return Ok(()),
@@ -176,8 +180,29 @@ async fn run_until_end(
     }
     let key_mismatch = key_mismatch(node.client(), &gateway, keys);
     let end = serve(&node, &mut pump, control, key_mismatch).await;
-    drop((outbox_runner, monitor));
+    drop((outbox_runner, monitor, hold));
     node_stop::stop(end, node, gateway, pump, control).await
+}
+
+fn isolate_if_staging(args: &mut NodeArgs, settings: &mut Settings) -> anyhow::Result<()> {
+    if !is_staging_id(args.grid_id.as_u128()) {
+        return Ok(());
+    }
+    tracing::warn!(
+        "this is a staging copy: it signs with its own keys, simulates payments and sends nothing"
+    );
+    staging::isolate(settings);
+    settings.gateway.public_url.clone_from(&args.public_url);
+    let audit_key = args
+        .audit_key
+        .as_mut()
+        .or(settings.pump.audit_key_file.as_mut());
+    let paths = [
+        Some(&mut args.ticket_key),
+        args.identity_key.as_mut(),
+        audit_key,
+    ];
+    staging::replace_keys(args.grid_id, &args.node_dir.join("staging-keys"), paths)
 }
 
 async fn start_gateway(

@@ -27,7 +27,8 @@ pub(crate) fn start(
     let webhooks = WebhookSender::new(&settings.signals, Secrets::from_ring(ticket_key))
         .with_services(&settings.services);
     let (service_names, job_kinds) = (runner.service_names(), runner.job_kinds());
-    let outbox = Outbox::new(kind, runner, Some(webhooks));
+    let pages_url = super::process::advertised_url(settings, gateway.address());
+    let outbox = Outbox::new(kind, runner, Some(webhooks)).with_pages_url(pages_url);
     let (services, progress) = (outbox.services(), outbox.progress());
     let stop = CancellationToken::new();
     let thread = start_outbox_thread().context("the outbox's thread cannot be started")?;

@@ -5,7 +5,7 @@ use cli_shared::failure::Failure;
 use cli_shared::output::{table, with_commas};
 
 use crate::application::Build;
-use crate::recovery::outbox_hold::RESTORE_NOTICE;
+use crate::recovery::outbox_hold::notice;
 use crate::recovery::restore::{RestoreArgs, RestoredGrid, restore};
 use crate::recovery::restore_backup::BackupReport;
 
@@ -67,13 +67,15 @@ fn text(restored: &RestoredGrid) -> String {
              another database"
         )
     };
+    let notice = notice(restored.grid_id);
     let keys = match restored.keys.len() {
+        _ if grid_core::restore::is_staging_id(restored.grid_id.as_u128()) => String::new(),
         0 => "\nIt has none of the old grid's keys: tickets sold so far are rejected at check-in, users must log in again, \
               and the audit trail continues under another key. --keys restores them".to_owned(),
         _ => format!("\nIt has the old grid's {}", restored.keys.join(", ")),
     };
     format!(
-        "{rows}\n\n{backup}{}\ngrid {} with {} nodes was made from grid {} in {:.1} s{latest}{lost}\n{next}{keys}\n{RESTORE_NOTICE}",
+        "{rows}\n\n{backup}{}\ngrid {} with {} nodes was made from grid {} in {:.1} s{latest}{lost}\n{next}{keys}\n{notice}",
         consistency_text(restored),
         restored.grid_id,
         restored.nodes,

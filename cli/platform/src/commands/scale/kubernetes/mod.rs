@@ -23,6 +23,8 @@ use serde_json::{Value, json};
 use super::SCALE_PATH;
 use super::heartbeat::Heartbeat;
 use crate::commands::server::process::ControlInputs;
+use crate::recovery::outbox_hold::is_held;
+use crate::status::cluster::ClusterStatus;
 use client::{Client, read_account};
 use planner::{Observation, Planner, Pod};
 
@@ -85,6 +87,10 @@ pub(super) async fn run(api: &Api, args: KubernetesArgs) -> anyhow::Result<()> {
     let mut driver = Driver::new(args).map_err(|error| Failure::Usage(format!("{error:#}")))?;
     let driving = async {
         let mut heartbeat = Heartbeat::default();
+        while let Err(error) = check_released(api).await {
+            heartbeat.report(api, Err(error)).await;
+            tokio::time::sleep(POLL_PAUSE).await;
+        }
         loop {
             let nodes = driver.resize_nodes(api).await;
             let gateways = driver.resize_gateways(api).await;
@@ -96,6 +102,17 @@ pub(super) async fn run(api: &Api, args: KubernetesArgs) -> anyhow::Result<()> {
         never = driving => never,
         _ = signals.next_signal() => Ok(()),
     }
+}
+
+/// A copy's driver may have the names of production's objects.
+async fn check_released(api: &Api) -> anyhow::Result<()> {
+    let cluster = ClusterStatus::fetch(api).await?;
+    let held = is_held(cluster.statuses()).context("no replica reports its state yet")?;
+    ensure!(
+        !held,
+        "a restored grid is not resized before `grid outbox release`, and a staging copy never"
+    );
+    Ok(())
 }
 
 fn server_of_pod() -> Option<String> {

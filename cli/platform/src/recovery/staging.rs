@@ -1,0 +1,143 @@
+//! The keys and settings of a staging copy. It may be started with production's, and must use neither.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::Context as _;
+use cli_shared::api::random_uuid;
+use cli_shared::data_dir::{SECRET_BYTES, parse_secret};
+use cli_shared::private_file;
+use grid_config::Settings;
+use grid_core::restore::is_staging_id;
+use uuid::Uuid;
+
+use super::restore_keys::{FILES, RestoreKey};
+
+/// Printed after a restore.
+pub(super) const NOTICE: &str = "This is a staging copy, with its own keys. It simulates payments, sends nothing, and cannot be released. \
+     Give it an empty database, or --no-database";
+
+/// Keeps checkout on. The domain is reserved, and jobs are simulated before they reach a provider.
+const NO_PROVIDER: &str = "https://staging.invalid";
+
+/// The text of the copy's key, derived one way from `given`. It begins with the random half of the grid's ID, by which a key that is
+/// already the copy's is recognised and kept. Production's file and the restored one therefore give the same key.
+fn own_key(grid_id: Uuid, given: &[u8; SECRET_BYTES]) -> String {
+    let (mark, mut key) = (&grid_id.as_bytes()[8..], *given);
+    if !key.starts_with(mark) {
+        key = blake3::derive_key(
+            "spacegrid staging key 1",
+            &[given.as_slice(), mark].concat(),
+        );
+        key[..mark.len()].copy_from_slice(mark);
+    }
+    format!("{}\n", blake3::Hash::from(key).to_hex())
+}
+
+fn parse(text: &[u8]) -> Option<[u8; SECRET_BYTES]> {
+    parse_secret(String::from_utf8_lossy(text).trim())
+}
+
+/// The keys that a restore gives the new grid: the old ones, unless it is a staging copy.
+pub(super) fn keys_for(grid_id: Uuid, old: Vec<RestoreKey>) -> anyhow::Result<Vec<RestoreKey>> {
+    if !is_staging_id(grid_id.as_u128()) {
+        return Ok(old);
+    }
+    let mut keys = Vec::new();
+    for name in FILES {
+        let given = match old.iter().find(|(other, _)| *other == name) {
+            Some((_, text)) => {
+                parse(text).with_context(|| format!("{name} must hold 64 hexadecimal digits"))?
+            }
+            None => {
+                *blake3::hash(&[random_uuid()?.into_bytes(), random_uuid()?.into_bytes()].concat())
+                    .as_bytes()
+            }
+        };
+        keys.push((name, own_key(grid_id, &given).into_bytes()));
+    }
+    Ok(keys)
+}
+
+/// Writes the copy's form of a node's ticket, identity and audit keys into `directory`, and points the paths there.
+pub(crate) fn replace_keys(
+    grid_id: Uuid,
+    directory: &std::path::Path,
+    paths: [Option<&mut PathBuf>; 3],
+) -> anyhow::Result<()> {
+    fs::create_dir_all(directory)
+        .with_context(|| format!("cannot create {}", directory.display()))?;
+    for (name, path) in FILES.into_iter().zip(paths) {
+        // The key's reader reports a missing file, if the node needs it.
+        let Some(path) = path.filter(|path| path.exists()) else {
+            continue;
+        };
+        let given = fs::read(path.as_path()).ok().and_then(|text| parse(&text));
+        let given = given.with_context(|| {
+            format!(
+                "{} must be readable, and hold 64 hexadecimal digits",
+                path.display()
+            )
+        })?;
+        *path = directory.join(name);
+        private_file::replace(path, own_key(grid_id, &given).as_bytes())?;
+    }
+    Ok(())
+}
+
+/// Removes outside services from a copy's settings. The hold covers only jobs, but requests also sign wallet passes and send traces.
+pub(crate) fn isolate(settings: &mut Settings) {
+    // The pattern is exhaustive, so that a new section needs a decision here. Only outbox jobs use mail, webhooks and services.
+    let Settings {
+        cluster: _,
+        node: _,
+        pump: _,
+        wallets: _,
+        mail: _,
+        signals: _,
+        services: _,
+        gateway,
+        export,
+        backup,
+        payments,
+        video,
+        tracing,
+    } = settings;
+    let off = Settings::default();
+    let provider_url = payments.has_provider().then(|| NO_PROVIDER.to_owned());
+    *payments = off.payments;
+    payments.provider_url = provider_url;
+    (*export, *backup, *video, *tracing) = (off.export, off.backup, off.video, off.tracing);
+    (gateway.passes, gateway.video) = (off.gateway.passes, None);
+    // Otherwise the copy would send its clients to production.
+    gateway.public_url = None;
+}
+
+#[cfg(test)]
+mod tests {
+    use grid_core::restore::staging_id;
+
+    use super::*;
+
+    #[test]
+    fn a_copy_has_the_same_own_key_with_productions_file_and_with_the_restored_one() {
+        let folder = tempfile::tempdir().expect("temporary directory");
+        let production = "ab".repeat(SECRET_BYTES).into_bytes();
+        let restored = |grid_id| {
+            keys_for(grid_id, vec![("ticket.key", production.clone())])
+                .expect("keys")
+                .remove(0)
+                .1
+        };
+        let copy = staging_id(Uuid::from_u128(1));
+        assert_eq!(restored(Uuid::from_u128(1)), production);
+        assert_ne!(parse(&restored(copy)), parse(&production));
+        assert_ne!(restored(copy), restored(staging_id(Uuid::from_u128(2))));
+        for given in [production.clone(), restored(copy)] {
+            let mut path = folder.path().join("given");
+            fs::write(&path, given).expect("written");
+            replace_keys(copy, folder.path(), [Some(&mut path), None, None]).expect("replaced");
+            assert_eq!(fs::read(path).expect("written"), restored(copy));
+        }
+    }
+}
