@@ -1,19 +1,12 @@
 CREATE OR REPLACE VIEW report_consignor_accounts AS
-WITH seller_numbers AS (
-    -- Only a settlement names the number of a seller with an account.
-    SELECT DISTINCT s.entity AS sale_id, (s.data ->> 'seller')::uuid AS seller, (s.data ->> 'consignor')::integer AS consignor
-    FROM records s
-    JOIN records l ON l.kind = 'lot' AND l.entity = s.entity AND l.part = s.part
-    WHERE s.kind = 'settlement' AND s.data ? 'consignor' AND NOT s.data ? 'is_reversed' AND NOT l.data ? 'consignor'
-), by_lot AS (
-    SELECT l.sale_id, coalesce(c.consignor, n.consignor) AS consignor, 1 AS lots, (l.state = 'sold')::integer AS sold,
+WITH by_lot AS (
+    SELECT c.sale_id, c.consignor, 1 AS lots, (l.state = 'sold')::integer AS sold,
            CASE l.state WHEN 'sold' THEN l.price END AS hammer, t.commission, t.commission_tax, t.proceeds,
            CASE WHEN c.is_payable THEN t.proceeds END AS payable, NULL::numeric AS paid_out, l.start * 0 AS zero
-    FROM lots l
-    LEFT JOIN consignments c ON c.sale_id = l.sale_id AND c.lot = l.lot
-    LEFT JOIN seller_numbers n ON n.sale_id = l.sale_id AND n.seller = l.seller
+    FROM consignments c
+    JOIN lots l USING (sale_id, lot)
     LEFT JOIN settlements t ON t.sale_id = c.sale_id AND t.lot = c.lot AND NOT t.is_reversed
-    WHERE l.state IS NOT NULL AND coalesce(c.consignor, n.consignor) IS NOT NULL
+    WHERE l.state IS NOT NULL
     UNION ALL
     SELECT sale_id, consignor, 0, 0, NULL, NULL, NULL, NULL, NULL, amount, amount * 0
     FROM seller_payouts
@@ -38,7 +31,7 @@ ORDER BY s.first_end DESC, sale_id, a.consignor;
 COMMENT ON VIEW report_consignor_accounts IS 'Proceeds and payouts of every consignor, by sale; latest sale first.';
 COMMENT ON COLUMN report_consignor_accounts.sale IS 'the sale''s title';
 COMMENT ON COLUMN report_consignor_accounts.consignor IS 'the consignor''s number in the sale';
-COMMENT ON COLUMN report_consignor_accounts.lots IS 'number of lots; the unpaid lots of a seller with an account count once another is paid';
+COMMENT ON COLUMN report_consignor_accounts.lots IS 'number of lots; of a seller with an account, only those that were ever paid';
 COMMENT ON COLUMN report_consignor_accounts.sold IS 'lots sold';
 COMMENT ON COLUMN report_consignor_accounts.hammer IS 'sum of the hammer prices, including promotions';
 COMMENT ON COLUMN report_consignor_accounts.commission IS 'the auction house''s commission on the paid lots';

@@ -32,10 +32,8 @@ def sale_books(office: Office) -> dict[str, int]:
 
 def consignor_account(sellers: Sellers, consignor: Consignor) -> dict[str, int]:
     settlements = [it for it in sellers.settlements.values() if it.consignor == consignor.number]
-    # The unpaid lots of a seller with an account count once another is paid.
-    is_known = any(not it.is_reversed for it in settlements)
-    lots = [lot for lot in sellers.lots_of(consignor) if is_known or "consignor" in lot.about]
-    lots = lots or [it.lot for it in settlements]
+    # Of a seller with an account, the report has only the lots that were paid.
+    lots = [lot for lot in sellers.lots_of(consignor) if "consignor" in lot.about] or [it.lot for it in settlements]
     sold, settled = [lot for lot in lots if lot.state == "sold"], [it for it in settlements if not it.is_reversed]
     return {
         "consignor": consignor.number,

@@ -103,15 +103,10 @@ impl Office {
         grid.call(user, &format!("Saleroom/{name}"), fields)
     }
 
-    /// Whether the lot was ever paid, or another lot of its seller is paid now.
-    pub(super) fn has_known_account(&self, lot: &LotTerms) -> bool {
-        let paid = self.invoices.iter().filter(|it| it.paid_with.is_some());
-        let mut lines = paid.flat_map(|it| &it.lines);
-        lines.any(|line| line.lot.account == lot.account)
-            || self
-                .journal
-                .iter()
-                .any(|entry| entry.is_commission && entry.line.lot.number == lot.number)
+    pub(super) fn was_ever_paid(&self, lot: usize) -> bool {
+        self.journal
+            .iter()
+            .any(|entry| entry.is_commission && entry.line.lot.number == lot)
     }
 
     fn book_commission(&mut self, at: u64, issuer: usize, sign: i64, lines: &[Line]) {
@@ -344,6 +339,11 @@ impl Office {
         let invoice = &mut self.invoices[place];
         let fields = json!({"number": invoice.number, "amount": euros(cents.abs()), "method": "bank_transfer",
             "is_refund": flag == Some("is_refund"), "is_reversal": flag == Some("is_reversal")});
+        let kind = match flag {
+            Some("is_refund") if invoice.refund_due == 0 => "goodwill_refund",
+            Some("is_refund") => "invoice_refund",
+            _ => "invoice_payment",
+        };
         match flag {
             Some("is_refund") if invoice.refund_due == 0 => {
                 invoice.goodwill -= cents;
@@ -353,6 +353,7 @@ impl Office {
             _ => invoice.recorded += cents,
         }
         self.call(grid, HOST, "RecordPayment", fields);
+        grid.book_manually(HOST, "bank_transfer", kind, euros(cents));
         grid.post("payment_recorded", None, ("bank", "escrow"), cents);
         self.reconcile(grid, place);
     }
@@ -418,6 +419,11 @@ impl Office {
             let payouts = json!([{"code": code(account), "amount": euros(cents.abs())}]);
             let fields = json!({"payouts": payouts, "is_reversal": is_reversal, "is_repayment": self.payable[account] < 0});
             self.call(grid, HOST, "MarkSellersPaid", fields);
+            let kind = match self.payable[account] < 0 {
+                true => "seller_repayment",
+                false => "seller_payout",
+            };
+            grid.book_manually(HOST, "bank_transfer", kind, euros(-cents));
             grid.post("seller_paid", None, ("payable", "bank"), cents);
             self.payable[account] -= cents;
             self.paid_out[account] += cents;

@@ -207,14 +207,18 @@ impl Sale {
             bids.collect(),
         );
         for lot in &self.lots {
-            lot.expect(expected, sale_id, self.office.has_known_account(&lot.terms));
+            lot.expect(
+                expected,
+                sale_id,
+                self.office.was_ever_paid(lot.terms.number),
+            );
         }
         self.office.expect(expected);
     }
 }
 
 impl Lot {
-    fn expect(&self, expected: &mut Expected, sale_id: Uuid, has_known_account: bool) {
+    fn expect(&self, expected: &mut Expected, sale_id: Uuid, was_ever_paid: bool) {
         let Self { terms, bidding, .. } = self;
         let status @ (state, lead) = self.result.unwrap_or_else(|| bidding.status(false));
         let key =
@@ -258,7 +262,7 @@ impl Lot {
             .add("sold", sold.is_some())
             .money("hammer", hammer)
             .money("awaited", hammer);
-        if terms.account < CONSIGNORS || has_known_account {
+        if terms.account < CONSIGNORS || was_ever_paid {
             let row = expected.row(
                 "consignor_accounts",
                 json!({"sale_id": sale_id, "consignor": terms.account + 1}),
