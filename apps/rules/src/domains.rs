@@ -32,6 +32,7 @@ use crate::host::HostSpace;
 use crate::ids::UserId;
 use crate::messages::{Change, Context};
 use crate::payments::rates::RatesSpace;
+use crate::payments::reconciliation::ReconciliationSpace;
 use crate::payments::wallet::{self, WalletSpace};
 use crate::suspension::{SuspensionSpace, Work, WorkDetails};
 use crate::table::domains;

@@ -31,6 +31,7 @@ use crate::host::messages as host;
 use crate::ids::{Actor, EventId, UserId};
 use crate::payments::payment;
 use crate::payments::rates::messages as rates;
+use crate::payments::reconciliation::messages as reconciliation;
 use crate::payments::wallet::messages as wallet;
 use crate::suspension::messages as suspension;
 use crate::table::domains;

@@ -126,6 +126,10 @@ macro_rules! domains {
                 record Artist(show::Artist),
                 due next_deadline => fire_next(sales, orders),
             }
+            reconciliation: ReconciliationSpace = Reconciliation {
+                command reconciliation::Command => apply(wallets, sales, orders, saleroom) -> reconciliation::Done | reconciliation::Rejection,
+                query reconciliation::Query => query() -> reconciliation::Answer,
+            }
             budgets: BudgetSpace = Budget {
                 command budget::SetBudget => set(saleroom) -> budget::EntityBudget | budget::Rejection,
             }

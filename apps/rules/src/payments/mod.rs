@@ -4,4 +4,5 @@ pub(crate) mod billing;
 pub mod payment;
 pub mod provider_events;
 pub mod rates;
+pub mod reconciliation;
 pub mod wallet;

@@ -25,6 +25,7 @@ fn refund(number: u128, (stage, detail): (RefundStage, Option<RefundDetail>)) ->
         provider_reference: None,
         request: None,
         is_partial: false,
+        unclaimed: None,
         bookings: Vec::new(),
         series: None,
     }

@@ -45,6 +45,7 @@ mod invoice_payments;
 mod invoices;
 mod live_bids;
 mod live_state;
+mod lost_payments;
 mod lot_edits;
 pub(crate) mod messages;
 mod notifications;

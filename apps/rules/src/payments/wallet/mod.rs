@@ -21,6 +21,7 @@ mod books;
 mod closing;
 pub(crate) mod exchange;
 mod gifts;
+mod lost_payments;
 pub(crate) mod messages;
 mod payments;
 mod quotes;

@@ -159,7 +159,7 @@ impl WalletSpace {
         ))
     }
 
-    fn payment_index(&self, user: UserId, payment_id: Uuid) -> Option<usize> {
+    pub(super) fn payment_index(&self, user: UserId, payment_id: Uuid) -> Option<usize> {
         let has_id = |stored: &StoredPayment| stored.payment.payment_id == payment_id;
         self.find_person(user)?.payments.iter().position(has_id)
     }
@@ -256,7 +256,7 @@ impl WalletSpace {
     }
 
     /// Books the result of a finished payment.
-    fn book_result(
+    pub(super) fn book_result(
         &mut self,
         context: Context,
         (user, index): (UserId, usize),
@@ -300,7 +300,7 @@ fn enqueue_job(context: Context, user: UserId, task: Task) {
     messages::enqueue_job(context, user.0, &messages::Task::Wallet(task));
 }
 
-fn close(context: Context, user: UserId, payment_id: Uuid, reference: String) {
+pub(super) fn close(context: Context, user: UserId, payment_id: Uuid, reference: String) {
     let task = Task::Close {
         payment_id,
         reference,

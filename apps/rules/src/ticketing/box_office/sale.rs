@@ -5,6 +5,7 @@
 //! are still free. No waiting room pass is needed, because it was checked at the original hold.
 
 use grid_core::Timestamp;
+use sha2::{Digest, Sha256};
 
 use super::best_available::SearchBudget;
 use super::holds::{Requester, check_quantity, find_seats};
@@ -18,7 +19,7 @@ use super::query::sale_view;
 use super::seat::{Occupancy, Seat};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::{Event, Hold, Sale, SoldTicket};
-use crate::feature_level::{LEVEL_IDEMPOTENT_CONFIRM, LEVEL_ORDER_TERMS};
+use crate::feature_level::{LEVEL_IDEMPOTENT_CONFIRM, LEVEL_ORDER_TERMS, LEVEL_RECOVERY};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 
@@ -47,11 +48,22 @@ impl BoxOfficeSpace {
             .buyer_of(event_id, hold_id)
             .ok_or(Rejection::HoldNotFound)?;
         let reference = payment_reference.to_owned();
-        match self.confirm(context, event_id, hold_id, buyer, reference) {
+        // Only an order states the total, and it is paid once.
+        let order_id = paid
+            .and(Some(hold_id))
+            .filter(|_| context.feature_level() >= LEVEL_RECOVERY);
+        match self.issue_tickets(context, (event_id, hold_id), buyer, reference, order_id) {
             Err(Rejection::HoldExpired) if !labels.is_empty() => {
                 // A tick may not have freed its seats yet.
                 self.expire(context, event_id, hold_id);
-                self.sell_late(context, event_id, buyer, payment_reference, (labels, paid))
+                self.sell_late(
+                    context,
+                    event_id,
+                    buyer,
+                    payment_reference,
+                    (labels, paid),
+                    order_id,
+                )
             }
             confirmed => confirmed,
         }
@@ -65,6 +77,7 @@ impl BoxOfficeSpace {
         buyer: UserId,
         payment_reference: &str,
         (labels, paid): (&[String], Option<i64>),
+        order_id: Option<HoldId>,
     ) -> Result<Reply, Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
         check_quantity("seats", labels.len())?;
@@ -99,7 +112,7 @@ impl BoxOfficeSpace {
         let HoldView { hold_id, .. } =
             self.hold(context, event_id, buyer, seats, Pricing::Agreed(&agreed))?;
         let reference = payment_reference.to_owned();
-        self.confirm(context, event_id, hold_id, buyer, reference)
+        self.issue_tickets(context, (event_id, hold_id), buyer, reference, order_id)
     }
 
     pub(super) fn confirm(
@@ -109,6 +122,19 @@ impl BoxOfficeSpace {
         hold_id: HoldId,
         buyer: UserId,
         payment_reference: String,
+    ) -> Result<Reply, Rejection> {
+        self.issue_tickets(context, (event_id, hold_id), buyer, payment_reference, None)
+    }
+
+    /// The IDs of an order's tickets derive from its payment. A restored grid that books the payment again therefore issues the
+    /// codes that the buyer already has.
+    fn issue_tickets(
+        &mut self,
+        context: Context,
+        (event_id, hold_id): (EventId, HoldId),
+        buyer: UserId,
+        payment_reference: String,
+        order_id: Option<HoldId>,
     ) -> Result<Reply, Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
         if payment_reference.is_empty() || payment_reference.len() > PAYMENT_REFERENCE_BYTES_MAX {
@@ -140,7 +166,14 @@ impl BoxOfficeSpace {
         let mut sold = Vec::with_capacity(hold.seats.len());
         let mut tickets = Vec::with_capacity(hold.seats.len());
         for seat in hold.seats {
-            let ticket_id = TicketId(context.mint_id());
+            let ticket_id = TicketId(match order_id {
+                Some(HoldId(order_id)) => {
+                    let digest = Sha256::digest(format!("{order_id} {seat} {payment_reference}"));
+                    uuid::Builder::from_random_bytes(std::array::from_fn(|index| digest[index]))
+                        .into_uuid()
+                }
+                None => context.mint_id(),
+            });
             let row_number = index.layout.row_of(seat);
             let price = event.price_in(&index.layout, row_number, seat);
             if let Some(state) = event.seats.get_mut(seat as usize) {

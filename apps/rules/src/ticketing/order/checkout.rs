@@ -10,6 +10,7 @@ use super::deadlines::{Deadline, hold_with_grace, leave_queue};
 use super::messages::{Done, PAYMENT_GRACE_MS, Rejection, WalletNotice};
 use super::model::{Order, OrderTicket, Stage};
 use super::space::{OrderSpace, keeps_terms, queues_checkouts, tracks_payments};
+use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{EventId, HoldId};
 use crate::messages::{self, Context};
 use crate::money::Money;
@@ -295,7 +296,11 @@ impl OrderSpace {
             return;
         };
         let mut until = order.pay_until.map(|until| until.0);
-        order.payment_reference = Some(reference.clone());
+        // After a restore, the order may have been paid on a page that the lost grid opened.
+        let is_paid = matches!(order.stage, Stage::Paid | Stage::TooLate);
+        if !is_paid || context.feature_level() < LEVEL_RECOVERY {
+            order.payment_reference = Some(reference.clone());
+        }
         order.receipt_due = *receipt_due;
         if order.stage == Stage::Opening {
             order.stage = Stage::Open;
@@ -410,7 +415,12 @@ impl OrderSpace {
     }
 
     /// Issues the tickets of a paid order, or refunds the payment if the seats are gone.
-    fn fulfil_or_refund(&mut self, context: Context, sales: &mut OnSales, order: &mut Order) {
+    pub(super) fn fulfil_or_refund(
+        &mut self,
+        context: Context,
+        sales: &mut OnSales,
+        order: &mut Order,
+    ) {
         let (event_id, order_id) = (order.event_id, order.order_id);
         let reference = order.payment_reference.clone();
         let reference = reference.unwrap_or_else(|| match order.from_wallet {

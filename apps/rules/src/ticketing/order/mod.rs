@@ -39,6 +39,7 @@ mod figures;
 mod gift_transfers;
 mod holders;
 mod late_payments;
+mod lost_payments;
 pub(crate) mod mails;
 mod manual_refunds;
 pub(crate) mod messages;

@@ -148,6 +148,34 @@ impl Order {
         own.map(|refund| refund.money.minor).sum()
     }
 
+    /// The sum of the [unclaimed](Refund::unclaimed) refunds.
+    pub(super) fn unclaimed_minor(&self) -> i64 {
+        self.refunds
+            .iter()
+            .filter_map(|refund| refund.unclaimed)
+            .map(|money| money.minor)
+            .sum()
+    }
+
+    /// Sets an amount off against the unclaimed refunds, and returns the part that is still owed.
+    pub(super) fn claim_lost_refunds(
+        &mut self,
+        mut owed: Money,
+        request: Option<ForRequest>,
+    ) -> Money {
+        for refund in &mut self.refunds {
+            if let Some(left) = refund.unclaimed
+                && owed.minor > 0
+            {
+                let claimed = left.minor.min(owed.minor);
+                owed.minor -= claimed;
+                refund.unclaimed = (claimed < left.minor).then(|| left.with(left.minor - claimed));
+                refund.request = request.or(refund.request);
+            }
+        }
+        owed
+    }
+
     pub(super) fn unrefunded_minor(&self) -> i64 {
         self.total.minor - self.refunded_minor()
     }
@@ -330,6 +358,9 @@ pub struct Refund {
     /// Whether the staff refunded an amount and left the tickets valid.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_partial: bool,
+    /// Of a refund that a restore had lost: the part that no repeated return or refund has been set off against yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unclaimed: Option<Money>,
     /// The bookings of `settle_refund`, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bookings: Vec<RefundBooking>,

@@ -37,8 +37,9 @@ impl OrderSpace {
         let mut order = order.clone();
         deduct(&mut order, command)?;
         check_capacity(context)?;
+        let owed = order.claim_lost_refunds(command.money, None);
         let first_new = order.refunds.len();
-        self.refund_amount(context, &mut order, (command.money, Vec::new()), false);
+        self.refund_amount(context, &mut order, (owed, Vec::new()), false);
         for refund in &mut order.refunds[first_new..] {
             refund.is_partial = true;
         }
@@ -58,7 +59,7 @@ fn deduct(order: &mut Order, command: &RefundOrder) -> Result<(), Rejection> {
     if !named.unwrap_or_default().iter().all(is_known) {
         return Err(Rejection::TicketEnded {});
     }
-    let unrefunded = order.unrefunded_minor();
+    let unrefunded = order.unrefunded_minor() + order.unclaimed_minor();
     let retained = match named {
         Some(_) => 0,
         None => (unrefunded - order.refundable()).max(0),

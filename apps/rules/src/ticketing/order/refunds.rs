@@ -18,7 +18,7 @@ use super::holders::notify_of_end;
 use super::messages::{Done, Rejection};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
 use super::space::{OrderSpace, check_capacity, tracks_payments};
-use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_SPLIT_PAYMENT_REVERSAL};
+use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_RECOVERY, LEVEL_SPLIT_PAYMENT_REVERSAL};
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -52,6 +52,7 @@ fn new_refund(
         provider_reference: None,
         request: None,
         is_partial: false,
+        unclaimed: None,
         bookings: Vec::new(),
         series: current_series(context),
     }
@@ -308,6 +309,12 @@ impl OrderSpace {
         if let Some(refund) = order.refunds.iter_mut().find(is_own) {
             return update_status(refund, sent.state);
         }
+        if let Some(refund_id) = sent.refund_id
+            && context.restore().is_some()
+            && context.feature_level() >= LEVEL_RECOVERY
+        {
+            return apply_lost_refund(context, order, refund_id, sent);
+        }
         let reference = Some(&sent.reference);
         let mut rest = sent.money.minor;
         let known = order.refunds.iter_mut();
@@ -443,6 +450,45 @@ fn record_external_refund(
         provider_reference: Some(reference.to_owned()),
         ..new_refund(context, (order.total.with(minor), Vec::new()), Some(detail))
     });
+}
+
+/// The `provider_reference` of the refunds that stand for one that a restore has lost.
+pub(super) fn lost_reference(refund_id: Uuid) -> String {
+    format!("restored:{refund_id}")
+}
+
+/// Records a refund that the grid ordered before it was restored. The provider does not know its tickets, so they stay valid.
+pub(super) fn record_lost_refund(
+    context: Context,
+    order: &mut Order,
+    refund_id: Uuid,
+    (minor, claimed): (i64, i64),
+) {
+    let first_new = order.refunds.len();
+    let sent = (minor, RefundStage::Sent, RefundDetail::Elsewhere);
+    record_external_refund(context, order, sent, &lost_reference(refund_id));
+    if let Some(refund) = order.refunds.get_mut(first_new) {
+        let left = refund.money.with(refund.money.minor - claimed);
+        refund.unclaimed = (left.minor > 0).then_some(left);
+    }
+}
+
+/// Updates or records a reported refund whose ID only a lost grid knew.
+fn apply_lost_refund(context: Context, order: &mut Order, refund_id: Uuid, sent: &ProviderRefund) {
+    let references = [
+        Some(lost_reference(refund_id)),
+        Some(sent.reference.clone()),
+    ];
+    let mut is_known = false;
+    for refund in &mut order.refunds {
+        if references.contains(&refund.provider_reference) {
+            is_known = true;
+            update_status(refund, sent.state);
+        }
+    }
+    if !is_known && sent.state != ProviderRefundState::Failed {
+        record_lost_refund(context, order, refund_id, (sent.money.minor, 0));
+    }
 }
 
 /// The receipt line for a refund.

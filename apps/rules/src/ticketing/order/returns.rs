@@ -184,13 +184,14 @@ impl OrderSpace {
         let mut money = order.total.with(tickets.iter().map(share).sum());
         if is_tracked {
             // A part may have been refunded at the provider.
-            let left = order.unrefunded_minor();
+            let left = order.unrefunded_minor() + order.unclaimed_minor();
             money = money.with(money.minor.min(left).max(0));
         }
         let seats: Vec<String> = tickets.iter().map(|ticket| ticket.seat.clone()).collect();
-        if money.minor > 0 && order.has_payment() {
+        let owed = order.claim_lost_refunds(money, request);
+        if owed.minor > 0 && order.has_payment() {
             let first_new = order.refunds.len();
-            self.refund_amount(context, &mut order, (money, seats.clone()), to_wallet);
+            self.refund_amount(context, &mut order, (owed, seats.clone()), to_wallet);
             for refund in &mut order.refunds[first_new..] {
                 refund.request = request;
             }

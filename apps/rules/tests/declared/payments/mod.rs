@@ -2,6 +2,7 @@
 
 mod erasure;
 mod rates;
+mod reconciliation;
 pub(crate) mod seat_payments;
 mod top_ups;
 mod wallets;

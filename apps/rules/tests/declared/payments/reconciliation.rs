@@ -1,0 +1,175 @@
+//! After a restore, lost money is booked once, whether customers repeat their business before or after the listing.
+
+use app_rules::Moment;
+use app_rules::domains::{self, Task, decode_task};
+use app_rules::payments::reconciliation::{
+    Command, Done, ItemState, Outgoing, ProviderRecord, RecordKind, Resolution,
+};
+use app_rules::payments::wallet::{self, Withdraw};
+use app_rules::ticketing::order::ReturnTickets;
+use grid_core::{Restore, Timestamp};
+use uuid::Uuid;
+
+use crate::declared::test_grid::{TestGrid, money, restored, user};
+use crate::declared::ticketing::orders::{
+    EVENT, PRICE, buy, check_out, current_order, grid_with_seats, hold, host,
+};
+
+const LOST_ID: Uuid = Uuid::from_u128(77);
+
+fn restore(grid: &mut TestGrid, after_ms: u64) {
+    let state_at = Timestamp::from_millis(grid.now);
+    grid.now += after_ms;
+    for state in &mut grid.partitions {
+        state.mark_restored(Restore::new(
+            Uuid::from_u128(2),
+            Uuid::from_u128(1),
+            state_at,
+            state_at + after_ms,
+            false,
+        ));
+    }
+}
+
+fn submit(grid: &mut TestGrid, command: Command) -> Done {
+    match grid.submit(user(9), domains::Command::Reconciliation(command)) {
+        Ok(domains::Done::Reconciliation(done)) => done,
+        other => panic!("{other:?}"),
+    }
+}
+
+/// Submits a record twice, with a restart in between.
+fn book(
+    grid: &mut TestGrid,
+    kind: RecordKind,
+    (entity, payment_id): (Uuid, Uuid),
+    minor: i64,
+) -> Done {
+    let is_webhook = kind == RecordKind::Webhook;
+    let record = ProviderRecord {
+        kind,
+        entity,
+        payment_id,
+        reference: if is_webhook { "" } else { "p-1" }.to_owned(),
+        refund_id: (kind == RecordKind::Refund).then_some(LOST_ID),
+        money: (!is_webhook).then(|| money(minor)),
+        at: Moment::from_millis(grid.now),
+    };
+    let command = Command::Book(Box::new(record), Resolution::Retry);
+    submit(grid, command.clone());
+    grid.partitions = grid.partitions.iter().map(restored).collect();
+    submit(grid, command)
+}
+
+/// The sum that the open refund and payout jobs would send, or `None` if one is held.
+fn owed(grid: &mut TestGrid) -> Option<i64> {
+    let jobs = grid
+        .partitions
+        .iter()
+        .flat_map(|state| state.post().outbox().iter());
+    let jobs: Vec<_> = jobs.cloned().collect();
+    let mut sum = 0;
+    for job in jobs {
+        if let Some(Task::Order(task) | Task::Wallet(task)) = decode_task(&job.body)
+            && let Some(outgoing) = Outgoing::of(job.entity, job.at.into(), &task)
+        {
+            let Done::Owed(money) = submit(grid, Command::Clear(Box::new(outgoing))) else {
+                return None;
+            };
+            sum += money.minor;
+        }
+    }
+    Some(sum)
+}
+
+#[test]
+fn a_lost_refund_is_set_off_whenever_the_returns_are_repeated() {
+    for lost in [PRICE / 2, PRICE, PRICE + 1, 2 * PRICE] {
+        for returns_before in 0..=2 {
+            let mut grid = grid_with_seats(4);
+            let order = buy(&mut grid, user(1), &[1, 2, 3]);
+            restore(&mut grid, 1_000);
+            for (index, ticket) in order.tickets.iter().enumerate() {
+                if index == returns_before {
+                    let done = book(
+                        &mut grid,
+                        RecordKind::Refund,
+                        (EVENT.0, order.order_id.0),
+                        lost,
+                    );
+                    assert_eq!(done, Done::State(ItemState::Booked));
+                }
+                let command = ReturnTickets {
+                    event_id: EVENT,
+                    order_id: order.order_id,
+                    tickets: Some(vec![ticket.ticket_id]),
+                    to_wallet: false,
+                };
+                grid.submit(host(), command.into()).expect("returned");
+                if index >= returns_before {
+                    assert_eq!(
+                        owed(&mut grid),
+                        Some(((index as i64 + 1) * PRICE - lost).max(0))
+                    );
+                }
+            }
+            assert_eq!(
+                current_order(&mut grid, order.order_id).refunded_minor(),
+                3 * PRICE
+            );
+        }
+    }
+}
+
+#[test]
+fn a_lost_payout_is_booked_or_set_off_or_holds_the_wallets_payouts() {
+    for (repeated, sent, available) in [
+        (None, Some(0), 40),
+        (Some(60), Some(0), 40),
+        (Some(30), Some(30), 10),
+        (Some(70), None, 30),
+    ] {
+        let mut grid = TestGrid::new();
+        grid.pay_in(user(1), 100);
+        restore(&mut grid, 1_000);
+        if let Some(money) = repeated.map(money) {
+            grid.wallet(user(1), wallet::Command::Withdraw(Withdraw { money }))
+                .expect("covered");
+        }
+        book(&mut grid, RecordKind::Payout, (user(1).0, LOST_ID), 60);
+        assert_eq!([owed(&mut grid), owed(&mut grid)], [sent; 2]);
+        assert_eq!(grid.available(user(1), "EUR"), available);
+        grid.check();
+    }
+}
+
+#[test]
+fn an_order_without_a_page_gets_the_same_tickets_even_after_it_has_lapsed() {
+    let [early, late] = [1_000, 3_600_000].map(|after_ms| {
+        let mut grid = grid_with_seats(2);
+        let order_id = hold(&mut grid, user(1), &[1]).expect("free");
+        check_out(&mut grid, user(1), order_id);
+        restore(&mut grid, after_ms);
+        book(&mut grid, RecordKind::Charge, (EVENT.0, order_id.0), PRICE);
+        current_order(&mut grid, order_id).tickets[0].ticket_id
+    });
+    assert_eq!(early, late);
+}
+
+#[test]
+fn a_lost_order_is_listed_once_for_its_webhook_and_its_charge() {
+    let mut grid = grid_with_seats(2);
+    restore(&mut grid, 1_000);
+    let partition = grid.layout.partition_of(EVENT.0);
+    for kind in [RecordKind::Webhook, RecordKind::Charge, RecordKind::Webhook] {
+        book(&mut grid, kind, (EVENT.0, LOST_ID), PRICE);
+        assert_eq!(
+            grid.state(partition)
+                .space()
+                .domains()
+                .reconciliation
+                .open_count(),
+            1
+        );
+    }
+}
