@@ -22,5 +22,6 @@ pub use jobs::{AppJobRunner, MAIL_QUEUE};
 pub use mail::{Mailer, PushSender};
 pub use passes::{PassUpdater, SavedPasses, register_google_event};
 pub use payments::limits::LimitSettings;
+pub use payments::lost_period::{ATTACHED_RECONCILIATION, ReconciliationHealth};
 pub use payments::pacer::{ATTACHED_CHECKOUT_QUEUES, LongQueue};
 pub use payments::providers::{PaymentOwner, ProviderError, Providers};

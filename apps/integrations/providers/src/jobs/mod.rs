@@ -23,7 +23,7 @@ use crate::mail::{CONNECTIONS_MAX, Mailer, drop_if_stale};
 use crate::net::service::Retry;
 use crate::passes::PassUpdater;
 use crate::payments::providers::{ConfiguredProvider, PaymentDomain, Providers};
-use crate::payments::{pacer, reconciliation};
+use crate::payments::{lost_period, pacer, reconciliation};
 
 /// The jobs that finish a payment. They never wait behind new pages, which have a queue for each provider. This and the next two
 /// limits only bound memory; the providers' budgets limit the request rate.
@@ -225,12 +225,16 @@ impl JobRunner for AppJobRunner {
         let pacing = jobs.run_for(&PAYMENTS, "pacing", |job| async move {
             pacer::run(&grid, &providers, &job).await;
         });
+        let (providers, grid) = (self.providers.clone(), client.for_space::<Unit>());
+        let listing = jobs.run_for(&PAYMENTS, "lost period", |job| async move {
+            lost_period::run(&grid, &providers, &job).await;
+        });
         let (providers, client) = (self.providers.clone(), client.for_space::<Unit>());
         let reconciling = jobs.run_for(&PAYMENTS, "reconciliation", |job| async move {
             reconciliation::run(&client, &providers, &job).await;
         });
         let probing = jobs.run(&PROBES, |job| self.probe_idle(job));
-        vec![polling, pacing, reconciling, probing]
+        vec![polling, pacing, listing, reconciling, probing]
     }
 }
 

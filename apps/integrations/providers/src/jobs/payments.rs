@@ -13,6 +13,7 @@ use processing_unit::jobs::encode_result;
 
 use super::mail;
 use crate::net::service::IsWanted;
+use crate::payments::lost_period::{self, Clearance};
 use crate::payments::providers::{Attempt, PaymentDomain, Providers};
 use crate::payments::tasks::{AddressUse, WaitOutcome};
 
@@ -175,6 +176,12 @@ pub(super) async fn attempt(
         }
         _ => {}
     }
+    let reduced = match lost_period::clear(client, (job_attempt.entity, since), task).await {
+        Clearance::Unchanged => None,
+        Clearance::Reduced(task) => Some(task),
+        Clearance::Stop(step) => return step,
+    };
+    let task = reduced.as_deref().unwrap_or(task);
     let owner = (domain == PaymentDomain::Wallet).then_some(UserId(job_attempt.entity));
     let address = match providers.addressee(task, owner) {
         None => None,

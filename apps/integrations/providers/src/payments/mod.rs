@@ -6,6 +6,7 @@
 
 mod granted_rate;
 pub(crate) mod limits;
+pub(crate) mod lost_period;
 pub(crate) mod open_payments;
 pub(crate) mod pacer;
 pub(crate) mod plain;

@@ -5,6 +5,7 @@ use app_rules::payments::payment::{
 };
 use app_rules::{Currency, Money};
 use axum::http::StatusCode;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -12,7 +13,7 @@ use crate::net::budget::{Limits, PAGE_ENDPOINT};
 use crate::net::service::{RequestError, Service};
 use crate::payments::providers::{
     CheckoutPage, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner, PaymentStatus,
-    RefundStatus,
+    RecordList, RefundStatus,
 };
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -276,9 +277,33 @@ impl Plain {
 
     /// The payments that have changed since a Unix time; empty if the provider has no such list.
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<PaymentOwner>, RequestError> {
-        let request = self.service.get(&format!("/changes?since={since_s}"));
+        let changes: Changes = self
+            .optional_list(&format!("/changes?since={since_s}"))
+            .await?;
+        Ok(changes.payments)
+    }
+
+    pub(crate) async fn records(
+        &self,
+        (since_s, until_s): (i64, i64),
+        cursor: Option<&str>,
+    ) -> Result<RecordList, RequestError> {
+        let mut path = format!("/changes?since={since_s}&until={until_s}&records=true");
+        if let Some(cursor) = cursor {
+            path.push_str("&after=");
+            path.extend(form_urlencoded::byte_serialize(cursor.as_bytes()));
+        }
+        self.optional_list(&path).await
+    }
+
+    /// Returns the default if the provider does not implement the request.
+    async fn optional_list<T: Default + DeserializeOwned>(
+        &self,
+        path: &str,
+    ) -> Result<T, RequestError> {
+        let request = self.service.get(path);
         let (status, body) = self.service.call_any_status("changes", request).await?;
-        let changes: Changes = match status {
+        let list = match status {
             StatusCode::OK => serde_json::from_slice(&body).map_err(|error| {
                 RequestError::Retryable(format!("an unexpected answer: {error}"))
             })?,
@@ -286,7 +311,7 @@ impl Plain {
             StatusCode::NOT_FOUND
             | StatusCode::BAD_REQUEST
             | StatusCode::METHOD_NOT_ALLOWED
-            | StatusCode::NOT_IMPLEMENTED => Changes::default(),
+            | StatusCode::NOT_IMPLEMENTED => T::default(),
             _ => {
                 return Err(RequestError::Retryable(format!(
                     "the provider responded with HTTP status {}",
@@ -294,7 +319,7 @@ impl Plain {
                 )));
             }
         };
-        Ok(changes.payments)
+        Ok(list)
     }
 
     pub(crate) async fn pay_out(

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicU32;
 use std::time::{Duration, Instant};
 
 use app_rules::payments::payment::{Item, ProviderRefundState, TaskResult};
+use app_rules::payments::reconciliation::ProviderRecord;
 use app_rules::{Currency, Money};
 use grid_config::PaymentSettings;
 use grid_core::Timestamp;
@@ -158,6 +159,17 @@ impl PaymentOwner {
         })
     }
 }
+
+/// A page of the charges, refunds and payouts that a provider has made on a grid's request.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct RecordList {
+    /// `None` if the provider cannot list them.
+    pub(crate) records: Option<Vec<ProviderRecord>>,
+    pub(crate) next: Option<String>,
+}
+
+/// For providers with two lists, the prefix of a cursor in the second one.
+pub(crate) const REFUNDS_CURSOR: &str = "refunds:";
 
 /// A change to a payment that the grid may not know about yet.
 #[derive(Clone, Debug, PartialEq, Eq)]

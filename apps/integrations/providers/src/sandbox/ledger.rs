@@ -77,6 +77,8 @@ pub(super) struct StoredPayment {
     #[serde(default)]
     pub(super) is_hold: bool,
     #[serde(default)]
+    pub(super) is_payout: bool,
+    #[serde(default)]
     pub(super) refunds: Vec<StoredRefund>,
     #[serde(default)]
     pub(super) disputes: Vec<StoredDispute>,
@@ -92,6 +94,8 @@ pub(super) struct StoredRefund {
     pub(super) reference: String,
     /// The grid's ID; absent for a refund made outside the grid.
     pub(super) refund_id: Option<Uuid>,
+    #[serde(default)]
+    pub(super) created_at_ms: i64,
     pub(super) amount: String,
     #[serde(default = "sent")]
     pub(super) state: ProviderRefundState,
@@ -246,6 +250,8 @@ impl Ledger {
             was_slow: false,
             may_take_days: request.may_take_days,
             is_hold: request.hold,
+            // Only a payout is paid from the start.
+            is_payout: state == State::Paid,
             refunds: Vec::new(),
             disputes: Vec::new(),
             went_back_at_ms: 0,

@@ -17,6 +17,7 @@ mod behaviour;
 mod ledger;
 mod mailbox;
 mod page;
+mod records;
 mod refunds;
 mod webhooks;
 

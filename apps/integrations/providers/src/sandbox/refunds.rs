@@ -16,6 +16,7 @@ use uuid::Uuid;
 
 use super::Provider;
 use super::ledger::{ScheduledState, StoredDispute, StoredPayment, StoredRefund, now_ms};
+use super::records::list_records;
 use crate::payments::plain::{Changes, RefundRequest, State};
 use crate::payments::providers::PaymentOwner;
 
@@ -84,6 +85,7 @@ pub(super) async fn send_refund(
         }
         let (state, next) = behaviour.refund_states(&refund, now_ms());
         stored.add_refund(StoredRefund {
+            created_at_ms: now_ms(),
             reference: refund.clone(),
             refund_id: Some(params.refund_id),
             amount,
@@ -124,14 +126,32 @@ pub(super) async fn dispute(
 pub(super) struct ChangesQuery {
     #[serde(default)]
     since: i64,
+    until: Option<i64>,
+    #[serde(default)]
+    records: bool,
+    #[serde(default)]
+    after: String,
 }
 
 /// `GET /changes`: the payments whose refunds or disputes have changed since a Unix time.
 pub(super) async fn changes(
     AppState(provider): AppState<Arc<Provider>>,
-    Query(ChangesQuery { since }): Query<ChangesQuery>,
+    Query(ChangesQuery {
+        since,
+        until,
+        records,
+        after,
+    }): Query<ChangesQuery>,
 ) -> Response {
     let book = provider.book.lock();
+    if records {
+        return Json(list_records(
+            &book,
+            &(since..=until.unwrap_or(i64::MAX)),
+            &after,
+        ))
+        .into_response();
+    }
     let changed = book.payments().filter(|(_, stored)| {
         stored.went_back_at_ms > 0 && stored.went_back_at_ms / 1_000 >= since
     });
@@ -155,6 +175,7 @@ impl Provider {
         let (stored, refunded) = self.change(reference, |stored| {
             let amount = refundable_amount(stored, params.amount.as_deref())?;
             stored.add_refund(StoredRefund {
+                created_at_ms: now_ms(),
                 reference: refund.clone(),
                 refund_id: None,
                 amount,

@@ -10,6 +10,7 @@
 //!   `payment_status` during a hold is undocumented, so only the intent's status is used for holds.
 
 pub(super) mod amounts;
+mod records;
 mod refunds;
 
 use app_rules::Currency;
@@ -66,6 +67,8 @@ struct List<T> {
 
 #[derive(Debug, Deserialize)]
 struct Session {
+    #[serde(default)]
+    created: u64,
     id: String,
     url: Option<String>,
     status: Option<String>,

@@ -19,11 +19,13 @@ const NO_FUNDS: [&str; 3] = [
 ];
 
 #[derive(Debug, Deserialize)]
-struct Refund {
-    id: String,
-    amount: i64,
+pub(super) struct Refund {
+    pub(super) id: String,
+    pub(super) amount: i64,
+    #[serde(default)]
+    pub(super) created: u64,
     status: Option<String>,
-    payment_intent: Option<String>,
+    pub(super) payment_intent: Option<String>,
     #[serde(default)]
     metadata: Value,
 }
@@ -37,7 +39,7 @@ struct Dispute {
 }
 
 impl Refund {
-    fn state(&self) -> Result<ProviderRefundState, RequestError> {
+    pub(super) fn state(&self) -> Result<ProviderRefundState, RequestError> {
         Ok(match self.status.as_deref() {
             Some("succeeded") | None => ProviderRefundState::Sent,
             Some("pending" | "requires_action") => ProviderRefundState::WithBank,
@@ -47,7 +49,7 @@ impl Refund {
     }
 
     /// The grid's ID of the refund, if the grid ordered it.
-    fn refund_id(&self) -> Option<Uuid> {
+    pub(super) fn refund_id(&self) -> Option<Uuid> {
         Uuid::try_parse(self.metadata["refund_id"].as_str()?).ok()
     }
 
@@ -226,9 +228,13 @@ impl Stripe {
         &self,
         intent: &str,
     ) -> Result<Option<PaymentOwner>, RequestError> {
+        let session = self.session_of(intent).await?;
+        Ok(session.and_then(|session| PaymentOwner::from_metadata(&session.metadata)))
+    }
+
+    pub(super) async fn session_of(&self, intent: &str) -> Result<Option<Session>, RequestError> {
         let path = format!("checkout/sessions?payment_intent={intent}&limit=1");
         let found: List<Session> = self.get("sessions", &path).await?;
-        let session = found.data.first();
-        Ok(session.and_then(|session| PaymentOwner::from_metadata(&session.metadata)))
+        Ok(found.data.into_iter().next())
     }
 }

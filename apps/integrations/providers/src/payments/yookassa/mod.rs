@@ -10,6 +10,7 @@
 //! - A hold gets its receipt when it is created. A full capture or a cancellation needs no other.
 
 mod receipts;
+mod records;
 
 use app_rules::payments::payment::{Item, ProviderRefund, ProviderRefundState};
 use app_rules::{Currency, Money};
@@ -87,6 +88,9 @@ struct List<T> {
 #[derive(Debug, Deserialize)]
 struct Payment {
     id: String,
+    amount: Option<Amount>,
+    #[serde(default)]
+    created_at: String,
     status: String,
     #[serde(default)]
     confirmation: Value,
@@ -99,6 +103,8 @@ struct Payment {
 #[derive(Debug, Deserialize)]
 struct Refund {
     id: String,
+    #[serde(default)]
+    created_at: String,
     status: String,
     amount: Amount,
     #[serde(default)]
