@@ -11,7 +11,7 @@ use crate::archive::{DeskCommand, SaleCommand, archive};
 use crate::auctions::{auction, dispute};
 use crate::ticketing::{event, waiting_room};
 use crate::up::UpArgs;
-use crate::{database_queries, import, proof, replay, sample, video};
+use crate::{database_queries, import, proof, reconcile, replay, sample, video};
 
 /// Run and operate Spacegrid, a replicated in-memory data grid with ticketing and auction applications.
 #[derive(Debug, Subcommand)]
@@ -45,6 +45,9 @@ pub(crate) enum Command {
     /// Export or erase a user's personal data
     #[command(subcommand)]
     Person(person::PersonCommand),
+    /// After a restore, compare the payment providers' records with the grid
+    #[command(subcommand)]
+    Reconcile(reconcile::ReconcileCommand),
     /// Write the email templates to a directory for editing (see `mail.texts_dir`)
     Texts(email_templates::TextsArgs),
     /// Answer the load generator's database queries, one per line
@@ -76,6 +79,7 @@ pub(crate) fn extend(grid: clap::Command) -> clap::Command {
     [
         "gateway video",
         "token session",
+        "outbox reconcile",
         "unit import sample event waitingroom auction sale desk",
         "call person texts",
     ]
@@ -164,6 +168,7 @@ async fn dispatch(context: &Context, command: Command) -> anyhow::Result<()> {
         Command::Sale(SaleCommand::Archive(args)) => archive(context, Kind::Sale, args).await,
         Command::Desk(DeskCommand::Archive(args)) => archive(context, Kind::Requests, args).await,
         Command::Person(command) => person::run(context, command).await,
+        Command::Reconcile(command) => reconcile::run(context, command).await,
         Command::Texts(args) => email_templates::run(context, &args),
         Command::Proof(args) => proof::run(context, &args).await,
         Command::Replay(args) => Box::pin(replay::run(context, &args)).await,

@@ -1,6 +1,8 @@
-//! Findings about who may confirm the payment of tickets, long checkout queues, and the backlog of notifications.
+//! Findings about who may confirm the payment of tickets, long checkout queues, lost payments, and the backlog of notifications.
 
-use app_providers::{ATTACHED_CHECKOUT_QUEUES, LongQueue};
+use app_providers::{
+    ATTACHED_CHECKOUT_QUEUES, ATTACHED_RECONCILIATION, LongQueue, ReconciliationHealth,
+};
 use app_rules::accounts::person::{BACKLOG_BYTES_MAX, BacklogStatus, USER_BACKLOG_MAX};
 use cli_platform::doctor::{Finding, Severity, node_list};
 use cli_platform::status::cluster::{self, AttachedGateway};
@@ -30,6 +32,7 @@ pub(crate) fn check(statuses: &[&NodeStatus], backlogs: &Value) -> Vec<Finding> 
     {
         findings.extend(long_queues(queues));
     }
+    findings.extend(reconciliation(statuses));
     let now_ms = statuses.iter().map(|status| status.clock_ms).max();
     for backlog in Vec::<PartitionBacklog>::deserialize(backlogs).unwrap_or_default() {
         findings.extend(waiting_notifications(&backlog));
@@ -52,6 +55,40 @@ fn buyers_confirm(gateways: impl Iterator<Item = (u64, AttachedGateway)>) -> Opt
                  (docs/operating/identity.md)"
             .to_owned(),
     })
+}
+
+fn reconciliation(statuses: &[&NodeStatus]) -> Vec<Finding> {
+    let attached = statuses
+        .iter()
+        .filter_map(|status| status.attached.get(ATTACHED_RECONCILIATION));
+    let nodes: Vec<_> = attached
+        .filter_map(|health| ReconciliationHealth::deserialize(health).ok())
+        .collect();
+    let open: usize = nodes.iter().map(|health| health.open).sum();
+    let pending = nodes
+        .into_iter()
+        .find_map(|health| health.problem)
+        .map(|problem| Finding {
+            code: "reconciliation_pending",
+            severity: Severity::Warning,
+            subject: "payments".to_owned(),
+            cause:
+                "the restored grid holds all refunds and payouts until the lost period is listed"
+                    .to_owned(),
+            evidence: vec![problem],
+            action: "see `grid reconcile status` (docs/guides/payments.md)".to_owned(),
+        });
+    let lost = (open > 0).then(|| Finding {
+        code: "lost_payments",
+        severity: Severity::Warning,
+        subject: "payments".to_owned(),
+        cause: format!(
+            "{open} charges, refunds or payouts that the restore has lost are not booked"
+        ),
+        evidence: Vec::new(),
+        action: "see `grid reconcile list`, and decide with `grid reconcile resolve`".to_owned(),
+    });
+    pending.into_iter().chain(lost).collect()
 }
 
 fn long_queues(attached: &Value) -> Vec<Finding> {

@@ -15,6 +15,7 @@ mod import;
 mod parsers;
 mod previews;
 mod proof;
+mod reconcile;
 mod replay;
 mod sample;
 mod server;

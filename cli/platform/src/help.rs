@@ -6,7 +6,7 @@ const GROUPS: [(&str, &str); 9] = [
     ("Run a grid", "up node gateway video restart upgrade"),
     (
         "Check and repair it",
-        "status doctor verify entities partition clock outbox errands",
+        "status doctor verify entities partition clock outbox reconcile errands",
     ),
     ("Scale and measure it", "scale placement leaders load"),
     (

@@ -3,6 +3,7 @@
 pub(crate) mod ended;
 pub(crate) mod history;
 mod listings;
+mod reconciliation;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -28,6 +29,11 @@ pub(crate) fn admin_routes() -> AdminRoutes<Arc<Shared>> {
         .export("/partitions/{partition}/events", events)
         .export("/partitions/{partition}/records", records)
         .export("/partitions/{partition}/ended", ended::list)
+        .export(
+            "/partitions/{partition}/reconciliation",
+            reconciliation::list,
+        )
+        .change("/reconciliation", reconciliation::act)
         .change("/archive", ended::archive)
         .read("/outbox/backlog", backlog)
         .export("/events/{id}/holders", holders)

@@ -8,9 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app_api_core::payments::providers::AffectedPayments;
-use app_api_core::{AppGrid, CoreExt};
-use app_rules::UserId;
+use app_api_core::{AppGrid, CoreExt, calls};
 use app_rules::payments::provider_events::{self, EventOutcome, Reported};
+use app_rules::payments::reconciliation::{self, ProviderRecord, RecordKind, Resolution};
+use app_rules::ticketing::order;
+use app_rules::{LEVEL_RECOVERY, Named, Reply, UserId, domains};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
@@ -113,17 +115,47 @@ async fn refresh(grid: &AppGrid, (entity, payment_id): (Uuid, Uuid), reported: R
             return false;
         };
         let operation = Operation::create(grid, key, "payment_news", entity, "").draining();
-        let reply = grid.execute(operation, command);
-        match reply
-            .await
-            .as_ref()
-            .map_or(EventOutcome::Busy, EventOutcome::from)
+        let Ok(reply) = grid.execute(operation, command).await else {
+            return false;
+        };
+        if let Reply::Domain(Named(Ok(domains::Done::Tickets(order::Done::Order(order))))) = &reply
+            && order.payment_reference.is_some()
         {
+            return true;
+        }
+        match EventOutcome::from(&reply) {
             EventOutcome::Unknown => {}
-            outcome => return outcome == EventOutcome::Taken,
+            EventOutcome::Taken => break,
+            EventOutcome::Busy => return false,
         }
     }
-    true
+    level < LEVEL_RECOVERY
+        || reported == Reported::Unpaid
+        || list_if_lost(grid, entity, payment_id).await
+}
+
+/// Has a restored grid list the payment for its operator, unless a wallet or a sale knows it. Returns whether the grid accepted that.
+async fn list_if_lost(grid: &AppGrid, entity: Uuid, payment_id: Uuid) -> bool {
+    let record = ProviderRecord {
+        kind: RecordKind::Webhook,
+        entity,
+        payment_id,
+        reference: String::new(),
+        refund_id: None,
+        money: None,
+        at: gateway::convert::now().into(),
+    };
+    let command = domains::Command::Reconciliation(reconciliation::Command::Book(
+        Box::new(record),
+        Resolution::Retry,
+    ));
+    let done = calls::execute_for(grid, UserId(Uuid::nil()), "payment_news", command).await;
+    if let Ok(domains::Done::Reconciliation(reconciliation::Done::State(state))) = &done
+        && state.is_open()
+    {
+        tracing::warn!(%entity, %payment_id, "a webhook names a payment that the restored grid does not know; see `grid reconcile list`");
+    }
+    done.is_ok()
 }
 
 /// Reads YooKassa's `event`, or Stripe's `type`.

@@ -334,6 +334,14 @@ impl ApiTester<'_> {
         let records = "/admin/v1/partitions/{partition}/records";
         self.get(records, &["0"]).await;
         self.get("/admin/v1/errands", &[]).await;
+        self.get("/admin/v1/partitions/{partition}/reconciliation", &["0"])
+            .await;
+        self.post(
+            "/admin/v1/reconciliation",
+            &[],
+            with(1, json!({"action": "status"})),
+        )
+        .await;
         self.get("/admin/v1/outbox/backlog", &[]).await;
         self.post("/admin/v1/outbox/retry", &[], anonymous()).await;
         self.get("/admin/v1/letters", &[]).await;

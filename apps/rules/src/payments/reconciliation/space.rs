@@ -123,7 +123,7 @@ impl ReconciliationSpace {
             }
             Command::Clear(outgoing) => return Ok(self.clear(context, payees, &outgoing, restore)),
             Command::Status {} => return Ok(Done::Progress(progress)),
-            Command::Confirm {} => progress.is_confirmed = true,
+            Command::Confirm {} => (progress.is_confirmed, progress.problem) = (true, None),
             Command::Report {
                 is_complete,
                 problem,

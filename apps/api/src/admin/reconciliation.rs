@@ -1,0 +1,103 @@
+//! The admin routes of `grid reconcile`.
+
+use std::sync::Arc;
+
+use app_api_core::{CoreExt, calls};
+use app_rules::payments::reconciliation::{
+    Answer, Command, ItemKey, ProviderRecord, Query, Resolution,
+};
+use app_rules::{LEVEL_RECOVERY, UserId, domains};
+use axum::extract::{Path, State};
+use axum::http::Uri;
+use gateway::calls::RawRequest;
+use gateway::connection::http::{self, Body, HttpResult, ok};
+use gateway::protocol::page::{Page, Paging};
+use gateway::{Failure, Shared};
+use grid::Read;
+use serde::Deserialize;
+use uuid::Uuid;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Action {
+    Status,
+    Confirm,
+    Book,
+}
+
+#[derive(Deserialize)]
+struct ActionRequest {
+    action: Action,
+    record: Option<Box<ProviderRecord>>,
+    #[serde(default)]
+    resolution: Resolution,
+}
+
+fn check_upgraded(shared: &Shared) -> Result<(), Failure> {
+    match shared.grid.client.feature_level() >= LEVEL_RECOVERY {
+        true => Ok(()),
+        false => Err(Failure::bad_request("run `grid upgrade finish` first")),
+    }
+}
+
+/// Every action is idempotent.
+pub(super) async fn act(State(shared): State<Arc<Shared>>, body: Body) -> HttpResult {
+    check_upgraded(&shared)?;
+    let request: ActionRequest = serde_json::from_str(&body.text().await?)
+        .map_err(|error| Failure::bad_request(error.to_string()))?;
+    let command = match (request.action, request.record) {
+        (Action::Status, None) => Command::Status {},
+        (Action::Confirm, None) => Command::Confirm {},
+        (Action::Book, Some(record)) => Command::Book(record, request.resolution),
+        _ => {
+            return Err(Failure::bad_request("record: required for `book`, and only there").into());
+        }
+    };
+    let command = domains::Command::Reconciliation(command);
+    match calls::execute_for(
+        &shared.core().grid,
+        UserId(Uuid::nil()),
+        "reconcile",
+        command,
+    )
+    .await?
+    {
+        domains::Done::Reconciliation(done) => ok(&done),
+        _ => Err(Failure::unexpected("expected the result of a reconciliation").into()),
+    }
+}
+
+fn parse_cursor(cursor: &str) -> Result<ItemKey, Failure> {
+    let ids: Result<Vec<_>, _> = cursor.split('_').map(Uuid::try_parse).collect();
+    match ids.as_deref() {
+        Ok(&[entity, payment, id]) => Ok((entity, payment, id)),
+        _ => Err(Failure::bad_request("`after` is not a cursor of this list")),
+    }
+}
+
+pub(super) async fn list(
+    State(shared): State<Arc<Shared>>,
+    Path(partition): Path<String>,
+    uri: Uri,
+) -> HttpResult {
+    check_upgraded(&shared)?;
+    let paging: Paging = RawRequest::Query(&uri).read()?;
+    let after = paging
+        .after
+        .get::<String>()?
+        .as_deref()
+        .map(parse_cursor)
+        .transpose()?;
+    let (grid, partition) = (shared.app_grid(), http::partition(&partition)?);
+    let response = grid.query_domain(
+        partition,
+        Query::Items { after }.into(),
+        Read::Linearizable,
+        grid.deadline(),
+    );
+    let domains::Answer::Reconciliation(Answer::Items { items, next }) = response.await?.0 else {
+        return Err(Failure::unexpected("expected the items of a reconciliation").into());
+    };
+    let next = next.map(|(entity, payment, id)| format!("{entity}_{payment}_{id}"));
+    ok(&Page { items, next })
+}
