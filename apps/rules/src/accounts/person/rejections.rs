@@ -1,5 +1,7 @@
 //! The rejections of commands on users and their accounts.
 
+use serde::{Deserialize, Serialize};
+
 use crate::domain::message::rejections;
 
 rejections! {

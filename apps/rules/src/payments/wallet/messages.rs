@@ -13,7 +13,7 @@ use crate::feature_level::{LEVEL_DOMAINS, LEVEL_PAYMENT_TRACKING, LEVEL_RECOVERY
 use crate::ids::{HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::{Currency, Money, code};
-use crate::payments::billing::PaymentMethod;
+pub use crate::payments::billing::PaymentMethod;
 
 /// The longest note of a transfer, in bytes.
 pub const NOTE_BYTES_MAX: usize = 140;

@@ -228,7 +228,7 @@ fn an_erased_users_name_and_address_are_in_neither_state_nor_changes() {
         changes.extend(grid.apply(partition, Some(command), vec![]).1);
         restored(grid.state(partition));
     }
-    assert_eq!(changes.len(), 4, "{changes:?}");
+    assert_eq!(changes.len(), 5, "{changes:?}");
     let encoded = codec::encode(&changes).expect("encodes");
     let state = grid.state(partition).view();
     let mut snapshot = Vec::new();

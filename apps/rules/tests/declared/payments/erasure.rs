@@ -3,8 +3,7 @@
 use app_rules::LEVEL_RECOVERY;
 use app_rules::accounts::person::{self, ForgetPerson};
 use app_rules::auctions::auction::Actor;
-use app_rules::payments::billing::PaymentMethod;
-use app_rules::payments::wallet::{self, RecordWithdrawal};
+use app_rules::payments::wallet::{self, PaymentMethod, RecordWithdrawal};
 
 use crate::declared::test_grid::{TestGrid, money, user};
 

@@ -4,6 +4,7 @@ use app_rules::domains::{Command, Done};
 use app_rules::payments::payment::{
     DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, Task, TaskResult,
 };
+use app_rules::payments::wallet::PaymentMethod;
 use app_rules::ticketing::order::{
     self, CHECKOUT_EXTENSION_MS, CancelEvent, CheckIn, Checkout, LeaveSeats, Order,
     PAYMENT_GRACE_MS, RefreshOrder, RefundDetail, RefundStage, RetryRefunds, ReturnTickets,
@@ -399,7 +400,7 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
     assert_eq!(refund_status(&mut grid, &order), by_hand);
 
     let in_cash = SettleRefund {
-        method: Some(app_rules::payments::billing::PaymentMethod::Cash),
+        method: Some(PaymentMethod::Cash),
         ..settle
     };
     let paid_twice = rejection_of(grid.submit(host(), in_cash.into()));

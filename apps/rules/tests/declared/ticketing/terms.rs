@@ -187,6 +187,16 @@ fn a_corrected_spelling_is_no_move_unless_the_organiser_names_a_return_deadline(
 }
 
 #[test]
+fn a_counter_order_is_not_refunded_to_a_wallet() {
+    let mut hall = hall();
+    let sale = hall
+        .sell_at_counter(json!({"seats": ["A-1-1"]}))
+        .expect("sold");
+    let fields = json!({"order_id": sale["order"]["order_id"], "to_wallet": true});
+    assert_rejected(hall.submit::<ReturnTickets>(host(), fields), "to_wallet");
+}
+
+#[test]
 fn check_ins_survive_a_delay_and_lapse_with_a_new_date() {
     let mut hall = hall();
     let order = hall.buy(user(1), &["A-1-1", "A-1-2"]);

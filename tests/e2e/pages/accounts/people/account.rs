@@ -15,6 +15,9 @@ const ANN_LATER: &str = "ann@example.org";
 const BEN: &str = "ben@example.com";
 const OTHER_PASSWORD: &str = "a lantern under snow";
 
+const OWN_USER_ID: &str =
+    "import('/assets/page.js').then(({grid}) => grid.get('/v1/wallets')).then(({user}) => user)";
+
 /// A login counts as recent for ten minutes. Instead of waiting, this script makes the next account change fail as it would after
 /// that time.
 const LOGIN_IS_OLD: &str = "{
@@ -244,7 +247,7 @@ async fn an_authenticator_app_is_set_up_used_and_reset(
     ben.await_path("/").await;
 }
 
-async fn a_password_is_changed_and_all_is_erased(ben: &mut Phone<'_>) {
+async fn a_password_is_changed_and_all_is_erased(grid: &Grid, ben: &mut Phone<'_>) {
     ben.open("/account").await;
     ben.tap("#password-part summary").await;
     ben.fill("old-password", PASSWORD).await;
@@ -254,6 +257,13 @@ async fn a_password_is_changed_and_all_is_erased(ben: &mut Phone<'_>) {
     ben.tap("#erase").await;
     ben.await_text("#erase-affected", "Wallet balance").await;
     ben.check_screen("27-erase").await;
+    ben.tap("#erase-dialog button[value=yes]").await;
+    ben.await_text("#erase-said", "wallet is not empty").await;
+    let user = ben.page.eval(OWN_USER_ID).await;
+    let payout = json!({"user": user, "money": {"amount": "12.00", "currency": "EUR"}, "method": "bank_transfer"});
+    grid.run(&["call", "record_withdrawal", "--with", &payout.to_string()])
+        .done();
+    ben.tap("#erase").await;
     ben.tap("#erase-dialog button[value=yes]").await;
     ben.await_path("/").await;
     ben.tap("#visitor").await;
@@ -280,6 +290,6 @@ async fn an_account_is_managed_and_erased_on_its_pages() {
     a_passkey_logs_in(&site).await;
     roles_are_given_and_taken(&grid, &mut other, &mut ben).await;
     an_authenticator_app_is_set_up_used_and_reset(&mut other, &mut ben).await;
-    a_password_is_changed_and_all_is_erased(&mut ben).await;
+    a_password_is_changed_and_all_is_erased(&grid, &mut ben).await;
     grid.stop().await;
 }
