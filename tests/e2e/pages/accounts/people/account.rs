@@ -15,9 +15,6 @@ const ANN_LATER: &str = "ann@example.org";
 const BEN: &str = "ben@example.com";
 const OTHER_PASSWORD: &str = "a lantern under snow";
 
-const OWN_USER_ID: &str =
-    "import('/assets/page.js').then(({grid}) => grid.get('/v1/wallets')).then(({user}) => user)";
-
 /// A login counts as recent for ten minutes. Instead of waiting, this script makes the next account change fail as it would after
 /// that time.
 const LOGIN_IS_OLD: &str = "{
@@ -248,6 +245,10 @@ async fn an_authenticator_app_is_set_up_used_and_reset(
 }
 
 async fn a_password_is_changed_and_all_is_erased(grid: &Grid, ben: &mut Phone<'_>) {
+    ben.open("/wallets").await;
+    ben.await_text("#number", "-").await;
+    let user = "document.getElementById('number').textContent";
+    let user = ben.page.eval(user).await;
     ben.open("/account").await;
     ben.tap("#password-part summary").await;
     ben.fill("old-password", PASSWORD).await;
@@ -259,7 +260,6 @@ async fn a_password_is_changed_and_all_is_erased(grid: &Grid, ben: &mut Phone<'_
     ben.check_screen("27-erase").await;
     ben.tap("#erase-dialog button[value=yes]").await;
     ben.await_text("#erase-said", "wallet is not empty").await;
-    let user = ben.page.eval(OWN_USER_ID).await;
     let payout = json!({"user": user, "money": {"amount": "12.00", "currency": "EUR"}, "method": "bank_transfer"});
     grid.run(&["call", "record_withdrawal", "--with", &payout.to_string()])
         .done();

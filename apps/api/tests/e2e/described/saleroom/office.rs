@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{ANN, HOST, SELLER, Scenario, party};
+use super::{ANN, HOST, MANAGER, SELLER, Scenario, party};
 use crate::accounts::mock_services::{Auth, code_in, poll_until, user_id};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::{euros, fund_wallet};
@@ -112,7 +112,9 @@ impl Scenario<'_> {
                 .then_some(())
         })
         .await;
-        assert_eq!(erase().await["code"], Value::Null);
+        assert_eq!(erase().await["code"], "wallet_not_empty");
+        self.call(MANAGER, "forget_person", json!({"user": first}))
+            .await;
         let second = Uuid::new_v4();
         self.services
             .call_ok(
