@@ -143,6 +143,19 @@ async fn payments_wait_for_the_release(grid: &Grid) {
     .await;
 }
 
+async fn the_lost_payout_is_booked(grid: &Grid) {
+    wait_for("the lost period is listed", async || {
+        (grid.run(&["reconcile", "status"]).done()["is_paying"] == true).then_some(())
+    })
+    .await;
+    let items = grid.run(&["reconcile", "list", "--all"]).done();
+    let mut listed = items.as_array().expect("a list").iter();
+    assert!(
+        listed.any(|item| item["record"]["kind"] == "payout" && item["state"] == "booked"),
+        "{items}"
+    );
+}
+
 /// Runs a command, and returns its human-readable output.
 fn printed(data_dir: &Path, arguments: &[&str]) -> String {
     let output = grid_command()
@@ -193,6 +206,13 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     let lists = archive_lists(&grid).await;
     let backup = path("backup").display().to_string();
     grid.run(&["backup", "create", &backup]).done();
+    let lost = json!({"money": {"amount": "1.00", "currency": "EUR"}});
+    grid.post("/v1/wallets/withdraw", person(PAYER), lost).await;
+    wait_for("the payout is sent", async || {
+        let wallets = grid.get("/v1/wallets", person(PAYER)).await;
+        wallets["payments"][0].is_null().then_some(())
+    })
+    .await;
     grid.stop().await;
 
     printed(&path("new"), &["backup", "restore", &backup, "--nodes=1"]);
@@ -202,6 +222,7 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     assert_eq!(archive_lists(&grid).await, lists);
     assert_eq!(set_time_zone(&grid, &event_id, "Asia/Tokyo"), first_reply);
     payments_wait_for_the_release(&grid).await;
+    the_lost_payout_is_booked(&grid).await;
     // The new database has no rows of the event until it comes back.
     set_time_zone(&grid, &event_id, "America/Lima");
     archived.read_and_change(&grid).await;

@@ -14,7 +14,8 @@ use uuid::Uuid;
 use crate::status::cluster::ClusterStatus;
 
 const RESTORE_NOTICE: &str = "The restored grid holds its payments, refunds, emails, webhooks, export, scheduled backups and scaling, so that no \
-     customer is charged twice. Once the old grid is gone for good, start this one and run `grid outbox release`";
+     customer is charged twice. Once the old grid is gone for good, start this one and run `grid outbox release`. \
+     If it takes payments, continue with `grid reconcile status`";
 
 static JOB: JobSpec = JobSpec::internal(
     "restore_hold",
