@@ -70,6 +70,12 @@ pub struct Shared {
 }
 
 impl Shared {
+    /// Whether this gateway's node holds its outward effects after a restore.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        self.node().is_ok_and(|node| node.jobs().is_held())
+    }
+
     /// The application's own state.
     ///
     /// # Panics

@@ -116,6 +116,13 @@ const BROKEN_IN: &[(&str, &str)] = &[
     ),
 ];
 
+/// The jobs with a dependency that a restored grid runs before its release. They use only its own disks, processes and database,
+/// read public keys, or send traces.
+const NOT_HELD: &str = "archive_by_age archive_copies archive_purge archive_reads archive_reload audit_log audit_roots autoscaler \
+    autoscaler_driver clock_mark disk_reports gateway_certificate handover identity_keys log_archive operator_tokens \
+    peer_certificates purchase_spool purchase_upload request_statistics snapshots sql_clock sql_retention sql_views sql_writer \
+    tracing video";
+
 /// The path and the code of each file of the server, without its tests.
 fn server_code() -> Vec<(String, String)> {
     let is_server = |folder: &String| {
@@ -162,6 +169,21 @@ fn only_the_listed_files_spawn_tasks() {
     for allowed in MAY_SPAWN {
         let is_used = files.iter().any(|(path, _)| path.starts_with(allowed));
         assert!(is_used, "{allowed} spawns nothing: remove it from the list");
+    }
+}
+
+#[test]
+fn a_restore_holds_each_job_with_a_dependency_unless_it_is_listed() {
+    for (path, code) in server_code() {
+        for rest in code.split("JobSpec::new(").skip(1) {
+            let (spec, _) = rest.split_once(";\n").expect("a statement");
+            let name = spec.split('"').nth(1).expect("a name");
+            assert_ne!(
+                spec.contains(".outward()"),
+                NOT_HELD.split(' ').any(|listed| listed == name),
+                "{path}: either declare {name} `.outward()`, or list it in NOT_HELD"
+            );
+        }
     }
 }
 

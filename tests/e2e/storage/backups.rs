@@ -132,6 +132,7 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     assert_eq!(grid.get("/v1/ticket-key", person(1)).await, key);
     let next = json!({"quantity": 1, "best_available": true});
     grid.post(&holds, person(2), next).await;
+    grid.run(&["outbox", "release"]).done();
     pay_in(&grid, 2).await;
     if grid.has_database() {
         grid.run(&["pump", "resync", "--repair"]).done();

@@ -156,6 +156,32 @@ async fn the_lost_payout_is_booked(grid: &Grid) {
     );
 }
 
+/// The copy has production's provider and database URL.
+async fn a_staging_copy_pays_by_itself(copy: &Grid, production: &Grid) {
+    let ticket_key = async |grid: &Grid| grid.get("/v1/ticket-key", person(PAYER)).await;
+    assert_ne!(ticket_key(copy).await, ticket_key(production).await);
+    let money = json!({"money": {"amount": "7.31", "currency": "EUR"}});
+    copy.post("/v1/wallets/top-up", person(77), money).await;
+    wait_for(
+        "the payment succeeds without a visit to a provider",
+        async || {
+            let wallets = copy.get("/v1/wallets", person(77)).await;
+            (wallets["payments"] == json!([]) && wallets.to_string().contains("\"7.31\""))
+                .then_some(())
+        },
+    )
+    .await;
+    for (command, code) in [
+        (&["outbox", "release"][..], "staging_copy"),
+        (&["pump", "pause"], "different_grids"),
+        (&["pump", "resync", "--repair"], "different_grids"),
+    ] {
+        let refused = copy.run(command);
+        assert_eq!(refused.json["error"]["code"], code, "{refused:?}");
+    }
+    production.run(&["verify"]).done();
+}
+
 /// Runs a command, and returns its human-readable output.
 fn printed(data_dir: &Path, arguments: &[&str]) -> String {
     let output = grid_command()
@@ -242,5 +268,11 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     let grid = up("from-sql", &old_sql.url);
     payments_wait_for_the_release(&grid).await;
     archived.read_and_change(&grid).await;
+
+    // This replay crosses the first restore.
+    printed(&path("staging"), &[&restore[..], &["--staging"]].concat());
+    let copy = up("staging", &old_sql.url);
+    a_staging_copy_pays_by_itself(&copy, &grid).await;
+    copy.stop().await;
     grid.stop().await;
 }

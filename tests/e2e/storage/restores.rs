@@ -133,6 +133,12 @@ async fn a_stopped_grid_is_restored_from_the_database_alone() {
     verify(&grid);
     let running = restore(&database, &folder.path().join("second"), &[]);
     assert_eq!(running.json["error"]["code"], "data_loss", "{running:?}");
+    let running = restore(
+        &database,
+        &folder.path().join("second"),
+        &["--accept-data-loss"],
+    );
+    assert_eq!(running.json["error"]["code"], "grid_running", "{running:?}");
     let status = grid.run(&["pump", "status"]).done();
     let partitions = status["partitions"].as_array().expect("partitions");
     // A partition without a stamped entry has no earliest time to go back to.

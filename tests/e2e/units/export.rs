@@ -266,6 +266,7 @@ async fn the_export_resumes_after_a_rejection_a_purge_and_a_restore_from_the_dat
     ];
     run_grid(&[&restore[..], &arguments].concat()).done();
     let grid = start(folder.path(), "new", &config, &arguments);
+    grid.run(&["outbox", "release"]).done();
     Caller::new(&grid, "later").call("one").await;
     broker.start().await;
     let held = consumer.next().await.event;
@@ -313,6 +314,7 @@ async fn a_copy_of_the_grid_is_refused_and_lost_events_are_reported_as_a_gap() {
     broker.start().await;
     let grid = start(folder.path(), "copy", &config, &arguments);
     Caller::new(&grid, "kept").call("one").await;
+    grid.run(&["outbox", "release"]).done();
     until_failing(&grid, "its own export.stream").await;
     assert_eq!(broker.message_count().await, 0);
 

@@ -19,6 +19,7 @@ use uuid::Uuid;
 
 use super::Monitor;
 use crate::chart;
+use crate::recovery::staging::refuse_foreign_database;
 
 /// The limit on a query, including its wait for a turn.
 const QUERY_WAIT: Duration = Duration::from_secs(30);
@@ -199,6 +200,10 @@ pub(super) async fn retry(
         .map_err(|_| AdminError::BadRequest("an entity is a UUID".to_owned()))?;
     let url = database_url(&monitor)?;
     let retrying = async {
+        let grid_id = Uuid::from_u128(monitor.node.grid_id());
+        refuse_foreign_database(grid_id, url)
+            .await
+            .map_err(unusable)?;
         let mut operator = PumpOperator::connect(url).await.map_err(unusable)?;
         let filter = DeadLetterFilter {
             partition: None,

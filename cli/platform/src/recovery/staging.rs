@@ -1,17 +1,18 @@
 //! The keys and settings of a staging copy. It may be started with production's, and must use neither.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use cli_shared::api::random_uuid;
-use cli_shared::data_dir::{SECRET_BYTES, parse_secret};
+use cli_shared::data_dir::SECRET_BYTES;
+use cli_shared::failure::Failure;
 use cli_shared::private_file;
-use grid_config::Settings;
+use grid_config::{KeyRing, Settings};
 use grid_core::restore::is_staging_id;
 use uuid::Uuid;
 
-use super::restore_keys::{FILES, RestoreKey};
+use super::restore_keys::{FILES, RestoreKey, TICKET_KEY};
 
 /// Printed after a restore.
 pub(super) const NOTICE: &str = "This is a staging copy, with its own keys. It simulates payments, sends nothing, and cannot be released. \
@@ -20,9 +21,9 @@ pub(super) const NOTICE: &str = "This is a staging copy, with its own keys. It s
 /// Keeps checkout on. The domain is reserved, and jobs are simulated before they reach a provider.
 const NO_PROVIDER: &str = "https://staging.invalid";
 
-/// The text of the copy's key, derived one way from `given`. It begins with the random half of the grid's ID, by which a key that is
+/// The copy's key, derived one way from `given`. It begins with the random half of the grid's ID, by which a key that is
 /// already the copy's is recognised and kept. Production's file and the restored one therefore give the same key.
-fn own_key(grid_id: Uuid, given: &[u8; SECRET_BYTES]) -> String {
+fn own_key(grid_id: Uuid, given: &[u8; SECRET_BYTES]) -> [u8; SECRET_BYTES] {
     let (mark, mut key) = (&grid_id.as_bytes()[8..], *given);
     if !key.starts_with(mark) {
         key = blake3::derive_key(
@@ -31,11 +32,18 @@ fn own_key(grid_id: Uuid, given: &[u8; SECRET_BYTES]) -> String {
         );
         key[..mark.len()].copy_from_slice(mark);
     }
-    format!("{}\n", blake3::Hash::from(key).to_hex())
+    key
 }
 
-fn parse(text: &[u8]) -> Option<[u8; SECRET_BYTES]> {
-    parse_secret(String::from_utf8_lossy(text).trim())
+/// A line of a key file.
+fn line(key: &[u8; SECRET_BYTES], state: &str) -> String {
+    format!("{}{state}\n", blake3::Hash::from(*key).to_hex())
+}
+
+fn parse(text: &[u8]) -> anyhow::Result<KeyRing> {
+    String::from_utf8_lossy(text)
+        .parse::<KeyRing>()
+        .map_err(anyhow::Error::msg)
 }
 
 /// The keys that a restore gives the new grid: the old ones, unless it is a staging copy.
@@ -46,15 +54,13 @@ pub(super) fn keys_for(grid_id: Uuid, old: Vec<RestoreKey>) -> anyhow::Result<Ve
     let mut keys = Vec::new();
     for name in FILES {
         let given = match old.iter().find(|(other, _)| *other == name) {
-            Some((_, text)) => {
-                parse(text).with_context(|| format!("{name} must hold 64 hexadecimal digits"))?
-            }
+            Some((_, text)) => *parse(text).context(name)?.signing(),
             None => {
                 *blake3::hash(&[random_uuid()?.into_bytes(), random_uuid()?.into_bytes()].concat())
                     .as_bytes()
             }
         };
-        keys.push((name, own_key(grid_id, &given).into_bytes()));
+        keys.push((name, line(&own_key(grid_id, &given), "").into_bytes()));
     }
     Ok(keys)
 }
@@ -62,7 +68,7 @@ pub(super) fn keys_for(grid_id: Uuid, old: Vec<RestoreKey>) -> anyhow::Result<Ve
 /// Writes the copy's form of a node's ticket, identity and audit keys into `directory`, and points the paths there.
 pub(crate) fn replace_keys(
     grid_id: Uuid,
-    directory: &std::path::Path,
+    directory: &Path,
     paths: [Option<&mut PathBuf>; 3],
 ) -> anyhow::Result<()> {
     fs::create_dir_all(directory)
@@ -72,17 +78,32 @@ pub(crate) fn replace_keys(
         let Some(path) = path.filter(|path| path.exists()) else {
             continue;
         };
-        let given = fs::read(path.as_path()).ok().and_then(|text| parse(&text));
-        let given = given.with_context(|| {
-            format!(
-                "{} must be readable, and hold 64 hexadecimal digits",
-                path.display()
-            )
-        })?;
+        let unusable = || format!("{} holds no usable key", path.display());
+        let text = fs::read(path.as_path()).with_context(unusable)?;
+        let given = parse(&text).with_context(unusable)?;
+        let own = own_key(grid_id, given.signing());
+        let mut lines = line(&own, "");
+        // Production's ticket keys still decrypt second factors and archived entities.
+        let others = given.all().filter(|key| name == TICKET_KEY && **key != own);
+        lines.extend(others.map(|key| line(key, " withdrawn")));
         *path = directory.join(name);
-        private_file::replace(path, own_key(grid_id, &given).as_bytes())?;
+        private_file::replace(path, lines.as_bytes())?;
     }
     Ok(())
+}
+
+/// Keeps an operator's repair of a copy out of the original's database.
+pub(crate) async fn refuse_foreign_database(grid_id: Uuid, url: &str) -> Result<(), Failure> {
+    let owner = data_pump::database::owner(url).await;
+    match owner.filter(|owner| *owner != grid_id) {
+        Some(owner) => {
+            let text = format!(
+                "the database belongs to grid {owner}, and this is grid {grid_id}; give this grid its own database"
+            );
+            Err(Failure::refused("different_grids", text))
+        }
+        None => Ok(()),
+    }
 }
 
 /// Removes outside services from a copy's settings. The hold covers only jobs, but requests also sign wallet passes and send traces.
@@ -131,13 +152,15 @@ mod tests {
         };
         let copy = staging_id(Uuid::from_u128(1));
         assert_eq!(restored(Uuid::from_u128(1)), production);
-        assert_ne!(parse(&restored(copy)), parse(&production));
+        assert!(!restored(copy).starts_with(&production));
         assert_ne!(restored(copy), restored(staging_id(Uuid::from_u128(2))));
         for given in [production.clone(), restored(copy)] {
             let mut path = folder.path().join("given");
             fs::write(&path, given).expect("written");
             replace_keys(copy, folder.path(), [Some(&mut path), None, None]).expect("replaced");
-            assert_eq!(fs::read(path).expect("written"), restored(copy));
+            let text = fs::read(path).expect("written");
+            assert!(text.starts_with(&restored(copy)));
+            assert_eq!(parse(&text).expect("a ring").for_tickets().count(), 1);
         }
     }
 }

@@ -38,6 +38,11 @@ pub(crate) enum PumpCommand {
 /// Opens the database connection through which pauses and dead letters are managed.
 async fn operator(database: &DatabaseArgs, context: &Context) -> anyhow::Result<PumpOperator> {
     let url = database.url(context)?;
+    if let Ok(Some(grid)) = context.data_dir.read()
+        && grid_core::restore::is_staging_id(grid.grid_id.as_u128())
+    {
+        crate::recovery::staging::refuse_foreign_database(grid.grid_id, &url).await?;
+    }
     Ok(PumpOperator::connect(&url)
         .await
         .map_err(ToFailure::failure)?)
