@@ -173,8 +173,8 @@ async fn a_staging_copy_pays_by_itself(copy: &Grid, production: &Grid) {
     .await;
     for (command, code) in [
         (&["outbox", "release"][..], "staging_copy"),
-        (&["pump", "pause"], "different_grids"),
-        (&["pump", "resync", "--repair"], "different_grids"),
+        (&["pump", "pause"][..], "different_grids"),
+        (&["pump", "resync", "--repair"][..], "different_grids"),
     ] {
         let refused = copy.run(command);
         assert_eq!(refused.json["error"]["code"], code, "{refused:?}");

@@ -183,6 +183,7 @@ async fn a_stopped_grid_is_restored_from_the_database_alone() {
 
     let (grid, _sandbox) = Grid::up_with_sandbox(&second, &with_database).await;
     assert_eq!(grid.ready["grid_id"], restored["grid_id"]);
+    grid.run(&["outbox", "release"]).done();
     pay_in(&grid, 2).await;
     let mine = grid.get("/v1/me/tickets", person(1)).await;
     assert_eq!(mine, tickets);

@@ -35,6 +35,7 @@ use crate::comparison::{
     ComparedCounts, Differences, EXAMPLES_MAX, Entity, Fields, RebuildCounts,
     await_database_caught_up, database, describe_scope, diff_fields,
 };
+use crate::recovery::staging::refuse_foreign_database;
 use crate::status::cluster::ClusterStatus;
 
 /// Maximum number of times that a mismatched entity is compared again.
@@ -156,13 +157,20 @@ struct Comparison<'a> {
 /// Compares all entities, or the one named by `--entity`.
 pub(super) async fn run(build: Build, context: &Context, args: &ResyncArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
+    let cluster = ClusterStatus::fetch(&context.api()?).await?;
+    let grid_id = cluster
+        .statuses()
+        .find_map(|status| status.grid_id.parse().ok());
+    if let Some(grid_id) = grid_id {
+        refuse_foreign_database(grid_id, &url).await?;
+    }
     let mut comparison = Comparison {
         context,
         api: context.api()?,
         verifier: Verifier::connect(&url)
             .await
             .map_err(|error| database(&error))?,
-        apps: build.for_grid(&context.api()?).await?,
+        apps: build.select(cluster.has_apps())?,
         operator: None,
         args,
         url,
