@@ -20,7 +20,6 @@ use crate::commands::up::extension::{Extension, Startup};
 use crate::comparison::records::compare_records;
 use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
 use crate::doctor::AppCheck;
-use crate::status::cluster::ClusterStatus;
 
 pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
 
@@ -70,11 +69,6 @@ impl Build {
     pub(crate) fn pages(self, has_apps: bool) -> WebFiles {
         let of_apps = if has_apps { self.app_web_files } else { &[] };
         WebFiles::embedded(self.web_files).with(WebFiles::embedded(of_apps))
-    }
-
-    /// The code for a running grid.
-    pub(crate) async fn for_grid(self, api: &Api) -> anyhow::Result<&'static dyn CliApplication> {
-        Ok(self.select(ClusterStatus::fetch(api).await?.has_apps())?)
     }
 
     /// The code for the grid that wrote a database. If that is empty or unusable, the caller's own query reports why.
