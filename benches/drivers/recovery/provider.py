@@ -63,6 +63,8 @@ class Provider(ThreadingHTTPServer):
         if "records" not in query:
             refunds = [one for one in records if one["kind"] == "refund"]
             return {"payments": [{"entity": one["entity"], "payment_id": one["payment_id"]} for one in refunds]}
+        later = self.records_since(float(query["until"]) + 1)
+        records = [one for one in records if one not in later]
         start = int(query.get("after", 0))
         end = start + PAGE_RECORDS
         return {"records": records[start:end], "next": str(end) if end < len(records) else None}
