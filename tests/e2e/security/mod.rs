@@ -1,5 +1,6 @@
-//! Mutual TLS, operators' tokens, and resistance to floods.
+//! Mutual TLS, operators' tokens, the rotation of secrets, and resistance to floods.
 
 pub(crate) mod guest_flood;
 mod operators;
+mod rotation;
 pub(crate) mod tls;

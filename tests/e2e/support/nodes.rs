@@ -66,6 +66,16 @@ impl Nodes {
         database: &str,
         environment: &[(&str, &str)],
     ) -> Self {
+        Self::start_with_arguments(ids, directory, &[database.to_owned()], environment).await
+    }
+
+    /// Like `start_with_ids`, with further arguments beside that for the database.
+    pub(crate) async fn start_with_arguments(
+        ids: &[u64],
+        directory: &Path,
+        arguments: &[String],
+        environment: &[(&str, &str)],
+    ) -> Self {
         let peers: BTreeMap<u64, SocketAddr> = ids.iter().map(|id| (*id, free_address())).collect();
         let links = Links::between(&peers).await;
         let mut nodes = Self::new(directory, Network::Links(links));
@@ -92,8 +102,8 @@ impl Nodes {
                 // proxy for each peer that dials it.
                 format!("--peer-address=127.0.0.1:{id}"),
                 format!("--gateway-listen={gateway}"),
-                database.to_owned(),
             ];
+            let node_arguments = node_arguments.into_iter().chain(arguments.iter().cloned());
             nodes.add(id, format!("http://{gateway}"), node_arguments);
         }
         nodes.ready().await;
@@ -139,7 +149,7 @@ impl Nodes {
         }
     }
 
-    fn add<const N: usize>(&mut self, id: u64, url: String, node_arguments: [String; N]) {
+    fn add(&mut self, id: u64, url: String, node_arguments: impl IntoIterator<Item = String>) {
         let path = |name: &str| self.directory.join(name).display().to_string();
         let mut arguments = vec![
             "node".to_owned(),

@@ -404,6 +404,13 @@ mod tests {
             apple: Some(AppleIssuer::follow(&settings, Some(service)).expect("certificates")),
             ..Issuer::default()
         };
+        let identity = || issuer.apple_push().expect("a web service").identity;
+        let first = identity();
+        assert!(openssl(&format!(
+            "req -x509 -days 9 -subj /CN=House -CA {ca} -CAkey {ca_key} {}",
+            key("house")
+        )));
+        assert_ne!(identity(), first, "the renewed files are used");
         let pass = ApplePass
             .write(&ticket("Ночь <джаза>"), &issuer)
             .expect("written");

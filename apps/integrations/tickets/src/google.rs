@@ -255,5 +255,10 @@ mod tests {
         assert!(link.len() <= LINK_BYTES_MAX, "{}", link.len());
         let class = issuer.google_class(&long.event).expect("signed");
         assert!(class.is_none(), "the account has no token endpoint");
+
+        let rotated = account.to_string().replace("tickets@", "rotated@");
+        std::fs::write(&settings.account_file, rotated).expect("written");
+        let google = issuer.google.as_ref().expect("configured").get();
+        assert_eq!(google.mail, "rotated@house.example");
     }
 }

@@ -1,0 +1,179 @@
+//! A grid in mode `token` that uses the mock services, and its client.
+
+use std::cell::Cell;
+use std::path::{Path, PathBuf};
+
+use cli_shared::private_file;
+use gateway::{IdentityKey, TokenSpec};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::services::Services;
+use crate::support::nodes::{NODES, Nodes};
+use crate::support::{person, text, wait_for};
+
+/// The byte that the old keys consist of. `Nodes` writes such a ticket key.
+pub(super) const OLD: u8 = 7;
+pub(super) const NEW: u8 = 8;
+
+pub(super) fn key(byte: u8) -> String {
+    format!("{byte:02x}").repeat(32)
+}
+
+/// A token of the identity key that consists of `byte`.
+pub(super) fn token(byte: u8, user: u128) -> String {
+    let roles = ["bidder", "host", "steward"].map(str::to_owned);
+    let spec = TokenSpec {
+        user: person(user),
+        roles: &roles,
+        issued_at_s: jsonwebtoken::get_current_timestamp(),
+        life_s: 3_600,
+    };
+    IdentityKey::from_seed(&[byte; 32])
+        .issue(&spec)
+        .expect("a token")
+}
+
+pub(super) struct Site {
+    folder: PathBuf,
+    pub(super) services: Services,
+    pub(super) urls: Vec<String>,
+    counter: Cell<usize>,
+}
+
+impl Site {
+    pub(super) async fn new(folder: &Path) -> Self {
+        let services = Services::start().await;
+        Self {
+            folder: folder.to_owned(),
+            services,
+            urls: Vec::new(),
+            counter: Cell::new(100),
+        }
+    }
+
+    pub(super) fn write(&self, name: &str, content: &str) {
+        private_file::replace(&self.folder.join(name), content.as_bytes()).expect("written");
+    }
+
+    pub(super) async fn start_nodes(&mut self) -> Nodes {
+        let Services {
+            http, smtp, nats, ..
+        } = &self.services;
+        let folder = self.folder.display();
+        let settings = format!(
+            "pump = {{ audit_key_file = '{folder}/audit.key', audit_root_interval_s = 1 }}
+             mail = {{ server_url = 'smtp://{smtp}', user = 'grid', password_file = '{folder}/mail' }}
+             export = {{ nats_urls = ['nats://{nats}'], token_file = '{folder}/nats' }}
+             [payments]
+             return_url = 'http://{http}/orders'
+             yookassa = {{ api_url = 'http://{http}', currencies = ['RUB'], shop_id = '1', secret_key_file = '{folder}/yookassa' }}
+             [payments.stripe]
+             api_url = 'http://{http}'
+             currencies = ['EUR']
+             secret_key_file = '{folder}/stripe'
+             webhook_secret_file = '{folder}/webhook'
+             [gateway]
+             metrics_token_file = '{folder}/metrics'
+             [gateway.identity]
+             mode = 'token'
+             accounts = true
+             buyers_may_confirm = true
+             guests_may_buy = true
+             issuer = 'http://{http}'
+             jwks_url = 'http://{http}/keys'
+             login_client = 'pages'
+             login_secret_file = '{folder}/login'"
+        );
+        self.write("spacegrid.toml", &settings);
+        let arguments = [
+            format!("--config={folder}/spacegrid.toml"),
+            format!("--identity-key={folder}/identity.key"),
+            format!("--database-url-file={folder}/database"),
+        ];
+        let nodes = Nodes::start_with_arguments(&NODES, &self.folder, &arguments, &[]).await;
+        self.urls = nodes.urls().values().cloned().collect();
+        nodes
+    }
+
+    pub(super) fn next_number(&self) -> usize {
+        self.counter.replace(self.counter.get() + 1)
+    }
+
+    /// Sends a request such as `GET /ready` on a new connection to the next node. Like the grid's clients, it repeats the
+    /// request with its idempotency key while nodes are stopping or starting. An empty token is not sent.
+    pub(super) async fn send_with_key(
+        &self,
+        line: &str,
+        token: &str,
+        body: &Value,
+        key: usize,
+    ) -> (u16, Value) {
+        let (method, path) = line.split_once(' ').expect("a method and a path");
+        let method: Method = method.parse().expect("a method");
+        let mut urls = self
+            .urls
+            .iter()
+            .cycle()
+            .skip(self.next_number() % NODES.len());
+        wait_for(line, async || {
+            let url = format!("{}{path}", urls.next()?);
+            let mut request = http_client::plain().request(method.clone(), url);
+            if method != Method::GET {
+                request = request.header("idempotency-key", key.to_string());
+            }
+            if !token.is_empty() {
+                request = request.bearer_auth(token);
+            }
+            if !body.is_null() {
+                request = request.json(body);
+            }
+            let response = request.send().await.ok()?;
+            let status = response.status().as_u16();
+            let answer: Value =
+                serde_json::from_str(&response.text().await.ok()?).unwrap_or_default();
+            (!matches!(status, 503 | 504)).then_some((status, answer))
+        })
+        .await
+    }
+
+    pub(super) async fn status(&self, line: &str, token: &str) -> u16 {
+        self.send_with_key(line, token, &Value::Null, 0).await.0
+    }
+
+    pub(super) async fn done(&self, line: &str, token: &str, body: Value) -> Value {
+        let (status, answer) = self
+            .send_with_key(line, token, &body, self.next_number())
+            .await;
+        assert!(status < 300, "{line}: {status} {answer}");
+        answer
+    }
+
+    /// A token that derives from the ticket key.
+    pub(super) async fn guest_token(&self) -> String {
+        let login = self.done("POST /v1/guests", "", Value::Null).await;
+        text(&login["access_token"]).to_owned()
+    }
+
+    /// Runs `work` while buyers with tokens of the key `signer` hold and release seats, and guests log in at one node to
+    /// read at another.
+    pub(super) async fn under_load(&self, holds: &str, signer: u8, work: impl Future<Output = ()>) {
+        let is_done = Cell::new(false);
+        let load = Box::pin(async {
+            while !is_done.get() {
+                let buyer = token(signer, self.next_number() as u128);
+                let held = self
+                    .done(&format!("POST {holds}"), &buyer, json!({"quantity": 1}))
+                    .await;
+                let release = format!("DELETE {holds}/{}", text(&held["hold_id"]));
+                self.done(&release, &buyer, Value::Null).await;
+                let guest = self.guest_token().await;
+                self.done("GET /v1/me/holds", &guest, Value::Null).await;
+            }
+        });
+        tokio::join!(load, async {
+            work.await;
+            is_done.set(true);
+        });
+    }
+}
