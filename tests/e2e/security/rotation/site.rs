@@ -64,7 +64,7 @@ impl Site {
         let settings = format!(
             "pump = {{ audit_key_file = '{folder}/audit.key', audit_root_interval_s = 1 }}
              mail = {{ server_url = 'smtp://{smtp}', user = 'grid', password_file = '{folder}/mail' }}
-             export = {{ nats_urls = ['nats://{nats}'], token_file = '{folder}/nats' }}
+             export = {{ nats_urls = ['nats://{nats}'], events = ['ticketing.*'], token_file = '{folder}/nats' }}
              [payments]
              return_url = 'http://{http}/orders'
              yookassa = {{ api_url = 'http://{http}', currencies = ['RUB'], shop_id = '1', secret_key_file = '{folder}/yookassa' }}
