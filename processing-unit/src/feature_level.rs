@@ -25,6 +25,8 @@ pub const LEVEL_LARGE_UNITS: u16 = 28;
 pub const LEVEL_SPACES: u16 = 29;
 /// A restored grid reconciles before it pays, money follows the buyer through repairs, and destructive acts have an author.
 pub const LEVEL_RECOVERY: u16 = 32;
+/// Holders update leased entries, waiters take turns, spaces can forget, and services and owners have their own rights.
+pub const LEVEL_LEASES: u16 = 33;
 
 /// The newest level of a grid without applications. Released grids of that kind are at level 30.
-pub const LEVEL_NEWEST: u16 = LEVEL_RECOVERY;
+pub const LEVEL_NEWEST: u16 = LEVEL_LEASES;
