@@ -14,7 +14,6 @@
 //! * Nodes have no key that decrypts a backup.
 
 pub(crate) mod catalogue;
-mod content_md5;
 mod credentials;
 mod directory;
 pub(crate) mod encryption;

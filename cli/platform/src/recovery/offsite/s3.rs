@@ -4,15 +4,17 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use grid_config::BackupSettings;
 use http_client::{BoundedClient, Limits};
 use hyper::body::Bytes;
 use hyper::{Request, Response, header};
+use md5::{Digest as _, Md5};
 use rusty_s3::actions::{CreateMultipartUpload, ListObjectsV2};
 use rusty_s3::{Bucket, Credentials, Method, UrlStyle};
 use tokio::runtime::Runtime;
 
-use super::content_md5::content_md5;
 use super::credentials::CredentialSource;
 use super::store::{LOCKED, PART_BYTES, Store, Upload};
 
@@ -126,7 +128,8 @@ impl S3 {
             request = request.header(header::RANGE, range);
         }
         if call.method == Method::Put {
-            request = request.header("content-md5", content_md5(&call.body));
+            // Object Lock demands a checksum, and S3 services differ in which newer ones they accept.
+            request = request.header("content-md5", STANDARD.encode(Md5::digest(&call.body)));
         }
         // Some services want the length of an empty body too.
         if call.method == Method::Post {
