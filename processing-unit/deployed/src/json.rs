@@ -17,6 +17,9 @@ use crate::limits::JSON_DEPTH_MAX;
 
 /// Covers every double-precision number.
 const EXPONENT_MAX: u32 = 400;
+pub(crate) const NUMBER_DIGITS_MAX: usize = 2 * EXPONENT_MAX as usize;
+/// Every integer of this many digits is also a double-precision number.
+const EXACT_DIGITS_MAX: usize = 15;
 
 /// A valid JSON text. It is stored as a string, and embedded as it is in other JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +37,19 @@ impl Json {
     /// # Errors
     /// The reason, as a phrase such as "is not valid JSON".
     pub fn parse(bytes: &[u8], bytes_max: usize) -> Result<Self, String> {
+        Self::scan(bytes, bytes_max, false)
+    }
+
+    /// As [`Self::parse`], for the value of an entry. A large number with an exponent ends in `.0`, because clients would
+    /// otherwise read 6.022e23 back as an integer that differs from their float.
+    ///
+    /// # Errors
+    /// As [`Self::parse`].
+    pub fn parse_value(bytes: &[u8], bytes_max: usize) -> Result<Self, String> {
+        Self::scan(bytes, bytes_max, true)
+    }
+
+    fn scan(bytes: &[u8], bytes_max: usize, marks_floats: bool) -> Result<Self, String> {
         let too_long = || format!("is longer than {bytes_max} bytes");
         if bytes.len() > bytes_max {
             return Err(too_long());
@@ -42,6 +58,7 @@ impl Json {
             rest: str::from_utf8(bytes).map_err(|_| "is not UTF-8")?,
             out: String::with_capacity(bytes.len()),
             bytes_max,
+            marks_floats,
         };
         let scanned = scanner.value(0);
         if scanner.out.len() > bytes_max {
@@ -156,6 +173,7 @@ struct Scanner<'a> {
     rest: &'a str,
     out: String,
     bytes_max: usize,
+    marks_floats: bool,
 }
 
 impl<'a> Scanner<'a> {
@@ -270,9 +288,7 @@ impl<'a> Scanner<'a> {
             };
             *shift = self.digits()?.parse().unwrap_or(u32::MAX);
         }
-        if left.max(right) > EXPONENT_MAX
-            || whole.len() + fraction.len() > 2 * EXPONENT_MAX as usize
-        {
+        if left.max(right) > EXPONENT_MAX || whole.len() + fraction.len() > NUMBER_DIGITS_MAX {
             return Err("has a number beyond the range of double precision");
         }
         if is_negative && whole.bytes().chain(fraction.bytes()).any(|d| d != b'0') {
@@ -288,6 +304,9 @@ impl<'a> Scanner<'a> {
         let (whole, fraction) = digits.split_at(whole.len() + right);
         let zeros = whole.bytes().take_while(|digit| *digit == b'0').count();
         self.push_decimal(&whole[zeros.min(whole.len() - 1)..], fraction);
+        if self.marks_floats && fraction.is_empty() && whole.len() - zeros > EXACT_DIGITS_MAX {
+            self.out.push_str(".0");
+        }
         Ok(())
     }
 

@@ -11,7 +11,11 @@ const MONTHS: [&str; 12] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
 ];
 
-fn is_digits(text: &str) -> bool {
+/// The labels that spreadsheets and people give to a row of totals.
+const TOTALS_LABELS: &str = "total totals subtotal sum summe gesamt gesamtsumme zwischensumme ergebnis gesamtergebnis \
+    totaal totale totalt totaux somme suma summa razem итого 合計 合计";
+
+pub(super) fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
@@ -32,7 +36,7 @@ pub(super) fn is_long_id(cell: &str) -> bool {
 }
 
 /// Whether the cell is in a spreadsheet's scientific format and shows every digit before the point, such as 7E+00 or 1.25E+02.
-pub(super) fn is_complete_scientific(cell: &str) -> bool {
+fn is_complete_scientific(cell: &str) -> bool {
     let Some((start, exponent)) = cell.trim().split_once("E+") else {
         return false;
     };
@@ -41,6 +45,38 @@ pub(super) fn is_complete_scientific(cell: &str) -> bool {
         && !is_long_number(start)
         && is_digits(exponent)
         && exponent.parse::<usize>().is_ok_and(|shift| shift <= places)
+}
+
+/// Whether the text is a float as programs print it, such as 6.022e23 or 1E-08. For `E+`, see [`is_complete_scientific`].
+fn is_float(text: &str) -> bool {
+    let Some((start, exponent)) = text.split_once(['e', 'E']) else {
+        return false;
+    };
+    let digits = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
+    // Without a point or a sign, it is rather a code.
+    let is_marked =
+        start.contains('.') || (digits != exponent && start.trim_start_matches('-').len() == 1);
+    is_marked && is_number(start) && is_digits(digits) && digits.len() <= 3 && !text.contains("E+")
+}
+
+/// Whether the text is a JSON number that is no code, and has lost no digits.
+pub(super) fn is_quantity(text: &str) -> bool {
+    is_number(text) || is_complete_scientific(text) || is_float(text)
+}
+
+/// Whether a row has a label such as `Total` or `North Total`, and otherwise only figures.
+pub(super) fn is_totals_row(row: &[String]) -> bool {
+    let mut filled = row.iter().filter(|cell| !cell.trim().is_empty()).peekable();
+    let label = filled
+        .next()
+        .map(|cell| cell.to_lowercase())
+        .unwrap_or_default();
+    let last_word = label.trim_end_matches([':', ' ']).rsplit(' ').next();
+    TOTALS_LABELS.split(' ').any(|word| Some(word) == last_word)
+        && filled.peek().is_some()
+        && filled.all(|cell| {
+            cell.contains(|c: char| c.is_ascii_digit()) || !cell.contains(char::is_alphabetic)
+        })
 }
 
 /// Rejects what a spreadsheet leaves of a long number, such as 1.23457E+17.
@@ -62,7 +98,7 @@ pub(super) fn literal(cell: &str) -> Option<&str> {
     let word = ["true", "false", "null"]
         .into_iter()
         .find(|word| word.eq_ignore_ascii_case(cell));
-    word.or((is_compound || is_number(cell) || is_complete_scientific(cell)).then_some(cell))
+    word.or((is_compound || is_quantity(cell)).then_some(cell))
 }
 
 pub(super) fn string(text: &str) -> String {
@@ -97,9 +133,9 @@ pub(super) fn decode(cell: &str) -> Result<String, String> {
     let long = cell.strip_prefix('#').filter(|rest| is_long_number(rest));
     match long.or_else(|| literal(cell)) {
         Some(json) => Ok(json.to_owned()),
-        None if cell.starts_with(['{', '[']) || is_number(&cell.replace(',', ".")) => {
-            Err("a cell has broken JSON or a decimal comma: correct it, or mark it as text with a leading '".to_owned())
-        }
+        None if cell.starts_with(['{', '[']) => Err(
+            "a cell has broken JSON: correct it, or mark it as text with a leading '".to_owned(),
+        ),
         None => Ok(string(unmarked(cell))),
     }
 }

@@ -1,6 +1,8 @@
 //! Entries in CSV and JSON Lines. Files pass through temporary files, so they need not fit into memory.
 
 mod cells;
+mod columns;
+mod notation;
 pub(super) mod reader;
 mod records;
 pub(super) mod rules;

@@ -9,9 +9,10 @@ use cli_shared::output::comma_separated;
 use encoding_rs::Encoding;
 use processing_unit::units::Json;
 use processing_unit::units::limits::VALUE_BYTES_MAX;
-use processing_unit::units::manifest::FieldType;
 
 use super::cells;
+use super::columns::{self, Column};
+use super::notation::{Notation, is_numeric};
 use super::records::Records;
 use super::rules::Rules;
 use super::text::{bad_line, decode};
@@ -38,6 +39,12 @@ pub(crate) enum Format {
     Jsonl,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Totals {
+    Skip,
+    Keep,
+}
+
 #[derive(Debug, Default, Args)]
 pub(crate) struct ReadOptions {
     /// Column or field with the keys; not for a file from `export`
@@ -46,6 +53,12 @@ pub(crate) struct ReadOptions {
     /// CSV columns that are text even if they look like numbers
     #[arg(long, value_name = "COLUMNS", value_delimiter = ',')]
     pub(super) text: Vec<String>,
+    /// Decimal mark in CSV: point or comma [default: detected]
+    #[arg(long, value_name = "MARK", hide_possible_values = true)]
+    pub(super) decimal: Option<Notation>,
+    /// Rows that look like totals: skip or keep [default: refuse]
+    #[arg(long, value_name = "ACTION", hide_possible_values = true)]
+    pub(super) totals: Option<Totals>,
     /// csv or jsonl [default: detected]
     #[arg(long, hide_possible_values = true)]
     pub(super) format: Option<Format>,
@@ -83,7 +96,7 @@ pub(crate) struct Row {
 
 impl Row {
     fn new(key: &str, json: &str, expiry: Expiry) -> Result<Self, String> {
-        let value = Json::parse(json.as_bytes(), VALUE_BYTES_MAX)
+        let value = Json::parse_value(json.as_bytes(), VALUE_BYTES_MAX)
             .map_err(|reason| format!("the value {reason}"))?;
         Ok(Self {
             key: key.to_owned(),
@@ -93,28 +106,12 @@ impl Row {
     }
 }
 
-struct Column {
-    name: String,
-    /// By the schema, or else by all its cells, so that 01067 and 10115 get the same type.
-    kind: FieldType,
-    is_named_as_text: bool,
-}
-
-impl Column {
-    fn is_text(&self) -> bool {
-        self.is_named_as_text
-            || matches!(
-                self.kind,
-                FieldType::Text | FieldType::Decimal | FieldType::Time
-            )
-    }
-}
-
 pub(crate) struct Reader {
     records: Records,
     key: Option<String>,
     /// Empty for JSON Lines.
     columns: Vec<Column>,
+    totals: Option<Totals>,
     first_line: u64,
     pub(crate) lines: u64,
 }
@@ -132,6 +129,7 @@ impl Reader {
             records: Records::new(file),
             key: options.key.clone(),
             columns: Vec::new(),
+            totals: options.totals,
             first_line: 1,
             lines,
         };
@@ -144,11 +142,10 @@ impl Reader {
             .map_or(!is_json, |format| format == Format::Csv)
         {
             for name in reader.find_headings()? {
-                reader.columns.push(Column {
-                    kind: rules.field_type(&name),
-                    is_named_as_text: options.text.contains(&name),
-                    name,
-                });
+                let (kind, is_text) = (rules.field_type(&name), options.text.contains(&name));
+                reader
+                    .columns
+                    .push(Column::new(name, kind, is_text, options.decimal));
             }
             if reader.first_line > line {
                 notes.push(format!(
@@ -157,7 +154,7 @@ impl Reader {
                 ));
             }
             if options.key.is_some() {
-                notes.push(reader.infer_types()?);
+                reader.infer_types(options.decimal, notes)?;
             }
         }
         if let Some(name) = options
@@ -219,31 +216,49 @@ impl Reader {
         ))
     }
 
-    /// Returns a note for the user.
-    fn infer_types(&mut self) -> anyhow::Result<String> {
+    /// Passes each cell to its column, from the first row on. Returns the number of totals rows, which have no say.
+    fn scan(&mut self, visit: fn(&mut Column, &str)) -> anyhow::Result<u64> {
+        self.rewind()?;
+        let mut totals = 0;
         while let Some((_, row)) = self.records.read()? {
+            if self.is_totals_row(&row) {
+                totals += 1;
+                continue;
+            }
             for (column, cell) in self.columns.iter_mut().zip(&row) {
-                if matches!(column.kind, FieldType::Any)
-                    && !cell.trim().is_empty()
-                    && (cells::literal(cell).is_none() || cells::is_long_id(cell))
-                {
-                    column.kind = FieldType::Text;
+                if !column.is_text() && !cell.trim().is_empty() {
+                    visit(column, cell);
                 }
             }
         }
-        let typed = |column: &Column| {
-            format!(
-                "{} ({})",
-                column.name,
-                if column.is_text() {
-                    "text"
-                } else {
-                    "number or JSON"
-                }
-            )
-        };
+        Ok(totals)
+    }
+
+    fn infer_types(
+        &mut self,
+        stated: Option<Notation>,
+        notes: &mut Vec<String>,
+    ) -> anyhow::Result<()> {
+        let totals = self.scan(Column::observe)?;
+        if totals > 0 {
+            notes.push(format!("rows left out as totals: {totals}"));
+        }
+        columns::set_notation(
+            &mut self.columns,
+            stated,
+            self.records.separator == Some(b','),
+        );
+        self.scan(Column::confirm)?;
         let named = self.columns.iter().filter(|column| !column.name.is_empty());
-        Ok(format!("columns: {}", comma_separated(named.map(typed))))
+        notes.push(format!(
+            "columns: {}",
+            comma_separated(named.map(Column::describe))
+        ));
+        Ok(())
+    }
+
+    fn is_totals_row(&self, row: &[String]) -> bool {
+        self.key.is_some() && self.totals != Some(Totals::Keep) && cells::is_totals_row(row)
     }
 
     fn rewind(&mut self) -> anyhow::Result<()> {
@@ -256,13 +271,19 @@ impl Reader {
 
     /// The next line's number, with its entry or its error.
     pub(crate) fn read(&mut self) -> anyhow::Result<Option<(u64, Result<Row, String>)>> {
-        Ok(self
-            .records
-            .read()?
-            .map(|(line, cells)| match self.columns.is_empty() {
-                true => (line, self.json_row(&cells.concat())),
-                false => (line, self.csv_row(&cells)),
-            }))
+        while let Some((line, cells)) = self.records.read()? {
+            let row = if self.columns.is_empty() {
+                self.json_row(&cells.concat())
+            } else if !self.is_totals_row(&cells) {
+                self.csv_row(&cells)
+            } else if self.totals == Some(Totals::Skip) {
+                continue;
+            } else {
+                Err("looks like a row of totals: give --totals skip or --totals keep".to_owned())
+            };
+            return Ok(Some((line, row)));
+        }
+        Ok(None)
     }
 
     fn json_row(&self, line: &str) -> Result<Row, String> {
@@ -335,14 +356,11 @@ impl Reader {
         let (mut key, mut whole, mut expiry, mut fields) = ("", None, Expiry::Unstated, Vec::new());
         for (column, cell) in self.columns.iter().zip(row) {
             let is_key = column.name == self.key.as_deref().unwrap_or("key");
-            let is_number = !is_key && !column.is_text() && cells::is_complete_scientific(cell);
+            let is_number = !is_key && !column.is_text() && is_numeric(cell);
             if !column.is_named_as_text && !is_number {
                 cells::check_not_rounded(cell)?;
             }
-            let exported = || match column.is_named_as_text {
-                true => Ok(cells::string(cells::unmarked(cell))),
-                false => cells::decode(cell),
-            };
+            let exported = || column.exported_json(cell);
             match (self.key.as_deref(), column.name.as_str()) {
                 (None, "expires_at") => expiry = Expiry::parse(cell)?,
                 _ if cell.trim().is_empty() => {}
@@ -357,9 +375,7 @@ impl Reader {
                     if name == key_name {
                         key = cell.trim();
                     }
-                    let json = cells::literal(cell)
-                        .filter(|_| !column.is_text())
-                        .map_or_else(|| cells::string(cell), str::to_owned);
+                    let json = column.json(cell)?;
                     fields.push(format!("{}:{json}", cells::string(name)));
                 }
             }

@@ -3,11 +3,20 @@
 use processing_unit::units::spaces::Definition;
 use serde_json::json;
 
-use super::reader::{Expiry, Format, ReadOptions, Reader, Row};
+use super::notation::Notation;
+use super::reader::{Expiry, Format, ReadOptions, Reader, Row, Totals};
 use super::rules::Rules;
 use super::writer::{Saved, Writer};
 
 fn read(bytes: &[u8], key: Option<&str>) -> anyhow::Result<Vec<Row>> {
+    let options = ReadOptions {
+        key: key.map(str::to_owned),
+        ..ReadOptions::default()
+    };
+    read_with(bytes, &options)
+}
+
+fn read_with(bytes: &[u8], options: &ReadOptions) -> anyhow::Result<Vec<Row>> {
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(&file, bytes)?;
     let schema = json!({"properties": {"code": {"type": "string"}, "age": {"type": "integer"}}});
@@ -18,11 +27,7 @@ fn read(bytes: &[u8], key: Option<&str>) -> anyhow::Result<Vec<Row>> {
             ..Definition::default()
         },
     )?;
-    let options = ReadOptions {
-        key: key.map(str::to_owned),
-        ..ReadOptions::default()
-    };
-    let mut reader = Reader::open(file.path(), &options, &rules, &mut Vec::new())?;
+    let mut reader = Reader::open(file.path(), options, &rules, &mut Vec::new())?;
     let count = reader.check(&rules, drop)?;
     let mut rows = Vec::new();
     while let Some((_, row)) = reader.read()? {
@@ -152,5 +157,48 @@ fn an_export_has_no_formulas_and_is_read_back_exactly() {
             .map(|row| (row.key.as_str(), row.value.as_str()))
             .collect();
         assert_eq!(rows, entries);
+    }
+}
+
+#[test]
+fn a_file_has_one_notation_and_ambiguous_numbers_stay_text() {
+    for (file, fields) in [
+        ("id,a\nk,1.234", r#""a":1.234"#),
+        ("id;a\nk;1.234", r#""a":"1.234""#),
+        ("id;a;b\nk;1.234;0.5", r#""a":1.234,"b":0.5"#),
+        ("id;a\nk;1.234\nl;0,5", r#""a":1234"#),
+        ("id;age;b\nk;1.234;-1.000,50", r#""age":1234,"b":-1000.50"#),
+        ("id;a;b\nk;1.5;1,5", r#""a":"1.5","b":"1,5""#),
+        ("id,a,b\nk,1.234,\"1,5\"", r#""a":"1.234","b":"1,5""#),
+        (
+            "id;a;b\nk;10.100.100.100;1,5",
+            r#""a":"10.100.100.100","b":1.5"#,
+        ),
+        ("id,a,b\nk,1E-03,12E4", r#""a":0.001,"b":"12E4""#),
+        ("id,a\nk,6.022e23", r#""a":602200000000000000000000.0"#),
+    ] {
+        let rows = read(file.as_bytes(), Some("id")).expect(file);
+        assert_eq!(rows[0].value.as_str(), format!(r#"{{"id":"k",{fields}}}"#));
+    }
+    assert!(read(b"id;age\nk;1.000", Some("id")).is_err());
+    assert!(read(b"key;value\nk;1.000,5", None).is_err());
+}
+
+#[test]
+fn a_totals_row_needs_a_decision() {
+    let file = b"id;a\n1;1.000\nGrand Total:;1.000";
+    assert!(read(file, Some("id")).is_err());
+    for (totals, count, first) in [
+        (Totals::Skip, 1, r#"{"id":1,"a":1000}"#),
+        (Totals::Keep, 2, r#"{"id":"1","a":1000}"#),
+    ] {
+        let options = ReadOptions {
+            key: Some("id".to_owned()),
+            decimal: Some(Notation::Comma),
+            totals: Some(totals),
+            ..ReadOptions::default()
+        };
+        let rows = read_with(file, &options).expect("valid");
+        assert_eq!((rows.len(), rows[0].value.as_str()), (count, first));
     }
 }

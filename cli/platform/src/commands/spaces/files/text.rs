@@ -115,7 +115,7 @@ pub(crate) fn read_json(path: &Path) -> anyhow::Result<Json> {
     let mut bytes = Vec::new();
     file.take(CHUNK_BYTES + 1).read_to_end(&mut bytes)?;
     // Indentation does not count towards the limit.
-    let compact = Json::parse(&bytes, CHUNK_BYTES as usize);
+    let compact = Json::parse_value(&bytes, CHUNK_BYTES as usize);
     compact
         .and_then(|json| Json::parse(json.as_str().as_bytes(), VALUE_BYTES_MAX))
         .map_err(|reason| {
