@@ -58,8 +58,16 @@ impl<T: 'static> Reloading<T> {
         let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
         let found = contents(files);
         if found != last.0 {
+            let has_empty_file = found
+                .iter()
+                .flatten()
+                .any(|bytes| bytes.trim_ascii().is_empty());
             last.0 = found;
-            match load() {
+            let loaded = match has_empty_file {
+                true => Err("a file is empty".to_owned()),
+                false => load(),
+            };
+            match loaded {
                 Ok(value) => {
                     last.1 = Arc::new(value);
                     tracing::info!(?files, "credentials were reloaded");
@@ -88,6 +96,21 @@ impl Reloading<String> {
             }
         })
     }
+
+    /// Like [`Self::secret`], for a secret without which the process can start.
+    ///
+    /// # Errors
+    /// If the file is unreadable.
+    pub fn secret_or_empty(path: &Path) -> std::io::Result<Self> {
+        let path = path.to_owned();
+        Self::new(vec![path.clone()], move || {
+            let secret = std::fs::read_to_string(&path)?.trim().to_owned();
+            if secret.is_empty() {
+                tracing::warn!(file = %path.display(), "the file is empty: write the secret into it");
+            }
+            Ok(secret)
+        })
+    }
 }
 
 #[cfg(test)]
@@ -99,8 +122,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("secret");
         assert!(Reloading::secret(&path).is_err());
+        std::fs::write(&path, "\n").unwrap();
+        assert!(Reloading::secret(&path).is_err());
+        let secret = Reloading::secret_or_empty(&path).unwrap();
         std::fs::write(&path, "one\n").unwrap();
-        let secret = Reloading::secret(&path).unwrap();
+        assert_eq!(*secret.get(), "one");
         std::fs::remove_file(&path).unwrap();
         assert_eq!(*secret.get(), "one");
         for (text, expected) in [("", "one"), ("two", "two"), ("six", "six")] {

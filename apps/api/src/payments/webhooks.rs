@@ -179,6 +179,10 @@ fn payment_in(webhook: &Value) -> Option<(Uuid, Uuid)> {
 
 /// Whether one of the header's signatures is of this secret: there are two while it is being changed.
 fn is_signed(secret: &str, header: &str, text: &str, now_s: i64) -> bool {
+    // Anyone can sign with an empty secret.
+    if secret.is_empty() {
+        return false;
+    }
     let fields = || {
         header
             .split(',')

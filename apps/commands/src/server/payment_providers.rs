@@ -44,7 +44,7 @@ pub(crate) fn configure_payments(
     let stripe = settings.stripe.as_ref();
     let secret = stripe.and_then(|stripe| stripe.webhook_secret_file.as_deref());
     let secret = secret.map(|file| {
-        let read = grid_config::Reloading::secret(file);
+        let read = grid_config::Reloading::secret_or_empty(file);
         read.with_context(|| format!("the webhook's secret in {}", file.display()))
     });
     let secret = secret.transpose()?;

@@ -1,6 +1,7 @@
 //! A ticket for Apple Wallet: a zipped package with its description, signed with the operator's certificate (PKCS #7, detached).
 
 use std::io::{Cursor, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use base64::Engine;
@@ -143,7 +144,25 @@ impl AppleIssuer {
             settings.intermediate_file.clone(),
         ];
         let settings = settings.clone();
-        Reloading::new(files, move || Self::new(&settings, service.clone()))
+        let has_loaded = AtomicBool::new(false);
+        Reloading::new(files, move || -> Result<Self, String> {
+            let issuer = Self::new(&settings, service.clone())?;
+            let is_reload = has_loaded.swap(true, Ordering::Relaxed);
+            let certified = &issuer.certificate.tbs_certificate.subject_public_key_info;
+            if certified.subject_public_key.raw_bytes() != issuer.key.public() {
+                let error = format!(
+                    "{} is not the key of {}",
+                    settings.key_file.display(),
+                    settings.certificate_file.display()
+                );
+                if is_reload {
+                    return Err(error);
+                }
+                // Passes are no reason to keep a gateway from starting.
+                tracing::error!(%error, "phones will reject the passes: correct the files");
+            }
+            Ok(issuer)
+        })
     }
 
     fn new(settings: &ApplePassSettings, service: Option<PassService>) -> Result<Self, String> {
@@ -406,6 +425,8 @@ mod tests {
         };
         let identity = || issuer.apple_push().expect("a web service").identity;
         let first = identity();
+        std::fs::copy(&ca_key, &settings.key_file).expect("copied");
+        assert_eq!(identity(), first, "a key waits for its certificate");
         assert!(openssl(&format!(
             "req -x509 -days 9 -subj /CN=House -CA {ca} -CAkey {ca_key} {}",
             key("house")

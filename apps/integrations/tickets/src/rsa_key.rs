@@ -20,6 +20,11 @@ impl RsaKey {
             .map_err(|error| format!("no RSA key of 2048 bits or more: {error}"))
     }
 
+    /// The public key in DER (PKCS #1), as a certificate contains it.
+    pub(super) fn public(&self) -> &[u8] {
+        self.0.public().as_ref()
+    }
+
     /// A signature by RSASSA-PKCS1-v1_5 with SHA-256.
     pub(super) fn sign(&self, bytes: &[u8]) -> Result<Vec<u8>, RenderError> {
         let mut signature = vec![0; self.0.public().modulus_len()];

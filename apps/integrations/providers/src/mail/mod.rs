@@ -115,9 +115,7 @@ fn transport(
     if let (Some(user), Some(file)) = (&settings.user, &settings.password_file) {
         let password = std::fs::read_to_string(file).map_err(MailError::Password)?;
         if password.is_empty() {
-            return Err(MailError::Password(std::io::Error::other(
-                "the file is empty",
-            )));
+            tracing::warn!("mail.password_file is empty: write the password into it");
         }
         let password = password.trim_end_matches(['\r', '\n']).to_owned();
         server = server.credentials(Credentials::new(user.clone(), password));

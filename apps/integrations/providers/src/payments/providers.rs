@@ -332,7 +332,7 @@ pub struct Providers {
 }
 
 fn key(path: &Path) -> Result<grid_config::Reloading<String>, ProviderError> {
-    grid_config::Reloading::secret(path).map_err(|error| ProviderError::Key {
+    grid_config::Reloading::secret_or_empty(path).map_err(|error| ProviderError::Key {
         path: path.to_owned(),
         error,
     })
