@@ -1,5 +1,6 @@
 //! The keys and settings of a staging copy. It may be started with production's, and must use neither.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -46,6 +47,28 @@ fn parse(text: &[u8]) -> anyhow::Result<KeyRing> {
         .map_err(anyhow::Error::msg)
 }
 
+/// The copy's form of a key file. Every key keeps its line and state, so that a rotation of the file also rotates the copy's keys.
+fn own_file(grid_id: Uuid, given: &[u8]) -> anyhow::Result<String> {
+    let (ring, text) = (parse(given)?, String::from_utf8_lossy(given));
+    let states = text
+        .lines()
+        .filter_map(|line| line.trim().get(2 * SECRET_BYTES..));
+    let mut seen = BTreeSet::new();
+    let keys = ring.all().map(|key| own_key(grid_id, key)).zip(states);
+    let distinct = keys.filter(|(key, _)| seen.insert(*key));
+    Ok(distinct.map(|(key, state)| line(&key, state)).collect())
+}
+
+/// Keeps a copy's standalone gateway from signing with production's key.
+pub(crate) fn refuse_foreign_key(grid_id: u128, ring: &KeyRing) -> Result<(), Failure> {
+    let key = ring.signing();
+    if is_staging_id(grid_id) && own_key(Uuid::from_u128(grid_id), key) != *key {
+        let text = "the gateway does not start: its ticket key differs from the staging copy's; use staging-keys/ticket.key from a node's directory";
+        return Err(Failure::Usage(text.to_owned()));
+    }
+    Ok(())
+}
+
 /// The keys that a restore gives the new grid: the old ones, unless it is a staging copy.
 pub(super) fn keys_for(grid_id: Uuid, old: Vec<RestoreKey>) -> anyhow::Result<Vec<RestoreKey>> {
     if !is_staging_id(grid_id.as_u128()) {
@@ -54,13 +77,13 @@ pub(super) fn keys_for(grid_id: Uuid, old: Vec<RestoreKey>) -> anyhow::Result<Ve
     let mut keys = Vec::new();
     for name in FILES {
         let given = match old.iter().find(|(other, _)| *other == name) {
-            Some((_, text)) => *parse(text).context(name)?.signing(),
+            Some((_, text)) => text.clone(),
             None => {
-                *blake3::hash(&[random_uuid()?.into_bytes(), random_uuid()?.into_bytes()].concat())
-                    .as_bytes()
+                let random = [random_uuid()?.into_bytes(), random_uuid()?.into_bytes()].concat();
+                line(blake3::hash(&random).as_bytes(), "").into_bytes()
             }
         };
-        keys.push((name, line(&own_key(grid_id, &given), "").into_bytes()));
+        keys.push((name, own_file(grid_id, &given).context(name)?.into_bytes()));
     }
     Ok(keys)
 }
@@ -81,10 +104,11 @@ pub(crate) fn replace_keys(
         let unusable = || format!("{} holds no usable key", path.display());
         let text = fs::read(path.as_path()).with_context(unusable)?;
         let given = parse(&text).with_context(unusable)?;
-        let own = own_key(grid_id, given.signing());
-        let mut lines = line(&own, "");
+        let mut lines = own_file(grid_id, &text)?;
         // Production's ticket keys still decrypt second factors and archived entities.
-        let others = given.all().filter(|key| name == TICKET_KEY && **key != own);
+        let others = given
+            .all()
+            .filter(|key| name == TICKET_KEY && **key != own_key(grid_id, key));
         lines.extend(others.map(|key| line(key, " withdrawn")));
         *path = directory.join(name);
         private_file::replace(path, lines.as_bytes())?;
@@ -139,6 +163,20 @@ mod tests {
     use grid_core::restore::staging_id;
 
     use super::*;
+
+    #[test]
+    fn a_copy_follows_a_rotation_and_signs_with_none_of_its_keys() {
+        let copy = staging_id(Uuid::from_u128(1));
+        let ring = |text: &str| {
+            parse(own_file(copy, text.as_bytes()).expect("keys").as_bytes()).expect("a ring")
+        };
+        let before = ring(&line(&[1; 32], ""));
+        let after = ring(&[line(&[1; 32], " withdrawn"), line(&[2; 32], "")].join("\n"));
+        assert_eq!(after.first(), before.signing());
+        assert!(after.accepted().eq([&own_key(copy, &[2; 32])]));
+        assert!(refuse_foreign_key(copy.as_u128(), &after).is_ok());
+        assert!(refuse_foreign_key(copy.as_u128(), &KeyRing::from([2; 32])).is_err());
+    }
 
     #[test]
     fn a_copy_has_the_same_own_key_with_productions_file_and_with_the_restored_one() {

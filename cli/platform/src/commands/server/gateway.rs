@@ -31,6 +31,7 @@ use crate::commands::security::certs::gateway_number;
 use crate::monitor;
 use crate::process::container;
 use crate::process::open_files;
+use crate::recovery::staging;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
 use crate::security::keys::{Keys as _, read_identity_public_key, read_server_keys};
@@ -151,6 +152,7 @@ async fn run_until_end(
     let starting = async {
         let connection = connect(build, &args, &settings).await?;
         isolate_if_staging(connection.client().grid_id(), &args, &mut settings);
+        staging::refuse_foreign_key(connection.client().grid_id(), &ticket_key)?;
         let apps = select_apps(build, &args, &mut settings, connection.has_apps())?;
         let extension =
             apps.extend_server(ServerKind::StandaloneGateway, &settings, &app_settings)?;
@@ -245,10 +247,9 @@ fn apply_flags(args: &GatewayArgs, settings: &mut Settings) {
     }
 }
 
-/// The keys stay as given: the nodes refuse a gateway that has production's.
 fn isolate_if_staging(grid_id: u128, args: &GatewayArgs, settings: &mut Settings) {
     if grid_core::restore::is_staging_id(grid_id) {
-        crate::recovery::staging::isolate(settings);
+        staging::isolate(settings);
         settings.gateway.public_url.clone_from(&args.public_url);
     }
 }
