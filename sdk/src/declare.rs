@@ -28,12 +28,15 @@ impl Unit {
     }
 }
 
+pub(crate) const OWNER: &str = "Owner";
+
 /// `unit!` puts these names and the unit's own roles on one type, so that the compiler reports a misspelt role.
 #[doc(hidden)]
 #[expect(non_upper_case_globals, reason = "written like the variants of `Role`")]
 pub trait StandardRoles {
     const Anyone: &'static str = Role::Anyone.name();
     const User: &'static str = Role::User.name();
+    const Owner: &'static str = OWNER;
     const Bidder: &'static str = Role::Bidder.name();
     const Buyer: &'static str = Role::Buyer.name();
     const Host: &'static str = Role::Host.name();

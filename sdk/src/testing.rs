@@ -303,7 +303,18 @@ impl TestGrid {
             item.name == name && kinds.contains(&item.kind.name)
         })?;
         let item = &self.unit.entities[entity_type].items[item];
-        match item.roles.iter().any(|role| self.roles.contains(role)) {
+        let id = split(entity).1;
+        let id = id.strip_prefix('{').unwrap_or(id);
+        let rest = self
+            .caller
+            .as_deref()
+            .and_then(|user| id.strip_prefix(user));
+        // Unlike real user IDs, those of tests differ in length: `ann` must not own `anna`.
+        let is_owner = rest.is_some_and(|rest| !rest.starts_with(char::is_alphanumeric));
+        let is_held = |role: &&'static str| {
+            self.roles.contains(role) || (is_owner && *role == crate::declare::OWNER)
+        };
+        match item.roles.iter().any(is_held) {
             true => Ok(item),
             false => Err(Error::forbidden(format!("{name} needs {:?}", item.roles))),
         }

@@ -149,8 +149,9 @@ impl AdmittedCall {
     ) -> Result<Self, Failure> {
         let handler = unit.handler(&call.to, kind, &call.name)?;
         let declared = unit.item(handler);
-        if let Err(message) = declared.item.admit(call.roles, &call.own_roles) {
-            let own = declared.item.own_roles.first();
+        let item = &declared.item;
+        if let Err(message) = item.admit_to(&call.to.id, call.caller, call.roles, &call.own_roles) {
+            let own = item.own_roles.iter().find(|role| *role != units::OWNER);
             let advice = own.map(|role| format!(" (in a token: `{}:{role}`)", call.to.unit));
             return Err(denied(message + &advice.unwrap_or_default(), call.roles));
         }

@@ -58,7 +58,7 @@ impl Find {
                 entity.name
             )));
         };
-        item.admit(self.roles, &self.own_roles)
+        item.admit_to(&self.prefix, self.caller, self.roles, &self.own_roles)
             .map_err(&forbidden)?;
         if !(1..=FIND_ROWS_MAX).contains(&self.range.limit) {
             return Err(invalid(format!(

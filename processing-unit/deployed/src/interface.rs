@@ -7,8 +7,23 @@
 //! roles that a unit or space declares. The *module interface* is the ABI between the grid and a WebAssembly module.
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::ordering::Index;
+
+/// The role of a user for the keys that they [own](is_owner). Items list it among their own roles. It is not a
+/// [valid name](crate::check_name), so no unit can declare it, and no token grants it.
+pub const OWNER: &str = "Owner";
+
+/// Whether a key or an entity's ID begins with the user's ID, bare or as a group. If a prefix passes, so do all its keys. User IDs
+/// have one length, so no key has two owners.
+#[must_use]
+pub fn is_owner(user: Option<Uuid>, key: &str) -> bool {
+    let Some(user) = user else { return false };
+    let mut buffer = Uuid::encode_buffer();
+    let id: &str = user.hyphenated().encode_lower(&mut buffer);
+    key.strip_prefix('{').unwrap_or(key).starts_with(id)
+}
 
 /// A class of callers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -203,6 +218,37 @@ impl Item {
     pub fn role_names(&self) -> impl Iterator<Item = &str> {
         let built_in = self.roles.iter().map(|role| role.name());
         built_in.chain(self.own_roles.iter().map(String::as_str))
+    }
+
+    /// Whether the item has the role [`OWNER`].
+    #[must_use]
+    pub fn admits_owner(&self) -> bool {
+        self.own_roles.iter().any(|role| role == OWNER)
+    }
+
+    /// Like [`Self::admit`], but also admits the owner of `id`, which is an entity's ID or a listing's prefix.
+    ///
+    /// # Errors
+    /// A message that does not depend on `id`.
+    pub fn admit_to(
+        &self,
+        id: &str,
+        user: Option<Uuid>,
+        roles: Roles,
+        own_roles: &[String],
+    ) -> Result<(), String> {
+        if self.admits_owner() && is_owner(user, id) {
+            return Ok(());
+        }
+        self.admit(roles, own_roles)
+            .map_err(|message| message + self.owner_advice())
+    }
+
+    pub(crate) fn owner_advice(&self) -> &'static str {
+        match self.admits_owner() {
+            true => "; an owner's key, ID or `prefix` must begin with their user ID",
+            false => "",
+        }
     }
 
     /// Whether a caller with these roles may call the item.

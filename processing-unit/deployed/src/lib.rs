@@ -40,7 +40,7 @@ mod store;
 mod validation;
 
 pub use find::{Find, Found, FoundRow};
-pub use interface::{Audience, EntityType, Interface, Item, Kind, Role, Roles};
+pub use interface::{Audience, EntityType, Interface, Item, Kind, OWNER, Role, Roles, is_owner};
 pub use json::Json;
 pub use limits::Limits;
 pub use messages::*;

@@ -23,7 +23,12 @@ impl TestGrid {
     /// # Errors
     /// `not_found`, `forbidden` or `bad_request`.
     pub fn find(&self, entity_type: &str, name: &str, options: Value) -> Result<Value> {
-        let item = self.admit(&format!("{entity_type}/"), &["index", "listing"], name)?;
+        let prefix = options["prefix"].as_str().unwrap_or("");
+        let item = self.admit(
+            &format!("{entity_type}/{prefix}"),
+            &["index", "listing"],
+            name,
+        )?;
         let mut names = options
             .as_object()
             .into_iter()
@@ -55,7 +60,6 @@ impl TestGrid {
         let [lower, upper] = bounds
             .each_ref()
             .map(|bound| bound.as_ref().map(String::as_str));
-        let prefix = options["prefix"].as_str().unwrap_or("");
         let index = self.store.index(entity_type, name);
         let range = match index {
             Some(index) => index.range(&json!(equal).to_string(), prefix, lower, upper),

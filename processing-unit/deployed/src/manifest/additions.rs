@@ -7,7 +7,7 @@ use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
 use super::schema::FieldType;
-use crate::interface::Role;
+use crate::interface::{OWNER, Role};
 use crate::limits::{INDEX_FIELD_BYTES_MAX, INDEX_FIELDS_MAX, OWN_ROLES_MAX};
 use crate::names::check_name;
 use crate::ordering::{Index, Order};
@@ -84,16 +84,24 @@ fn check_own_roles(roles: &[Value]) -> Result<(), String> {
 }
 
 fn normalise_item(item: &mut Object, declared: &[Value]) -> Result<(), String> {
+    let is_index = item.get("kind").is_some_and(|kind| kind == "index");
     if let Some(Value::Array(roles)) = item.get_mut("roles") {
         let own: Vec<_> = roles.extract_if(.., |role| !is_built_in(role)).collect();
-        if let Some(unknown) = own.iter().find(|role| !declared.contains(role)) {
+        // An index's prefix selects values, not IDs.
+        if is_index && own.iter().any(|role| role == OWNER) {
+            return Err("an index cannot be `for Owner`: begin it with a field that has the user ID, and write `for User as own`".to_owned());
+        }
+        if let Some(unknown) = own
+            .iter()
+            .find(|role| **role != OWNER && !declared.contains(role))
+        {
             return Err(format!(
                 "the role {unknown} is not built in: add it to the unit's roles"
             ));
         }
         item.insert("own_roles".to_owned(), own.into());
     }
-    if item.get("kind").is_some_and(|kind| kind == "index") {
+    if is_index {
         let paths = item
             .get("fields")
             .and_then(Value::as_array)

@@ -83,7 +83,12 @@ impl Handler {
         check_address_grouping(task.to, declared.grouped).map_err(Outcome::Unknown)?;
         if task.kind.has_callers() {
             let code = || "forbidden".to_owned();
-            let admitted = handler.admit(task.inputs.roles, &task.inputs.own_roles);
+            let admitted = handler.admit_to(
+                &task.to.id,
+                task.inputs.caller,
+                task.inputs.roles,
+                &task.inputs.own_roles,
+            );
             admitted.map_err(|message| Outcome::Rejected {
                 code: code(),
                 message,
