@@ -150,7 +150,7 @@ function settingsCard({ space, definition, status, closed }) {
   const indexes = definition.indexes.map((fields) => [
     "Index", [`${fields.join(", ")} `, Boolean(status.indexes?.[`entry/${fields.join(",")}`]?.unfilled) && badge("warn", "filling")],
   ]);
-  const roles = Object.entries(definition.roles).map(([right, names]) => [`May ${right}`, names.join(", ") || (isOpen ? "anyone" : "admin")]);
+  const roles = Object.entries(definition.roles).map(([right, names]) => [right === "owner" ? "Owners may" : `May ${right}`, names.join(", ") || (isOpen ? "anyone" : "admin")]);
   const rows = [...indexes, ["Lifetime", duration(definition.ttl_ms)], ...roles, ["Schema", definition.schema === null ? "–" : preview(JSON.stringify(definition.schema))]];
   return card(`Settings of ${space}`, table("Settings", [["Setting"], ["Value", "prose"]], rows, ""), hint(`\`grid space alter ${space}\` changes them.`));
 }

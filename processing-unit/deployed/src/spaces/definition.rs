@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use crate::interface::{Audience, EntityType, Item, Kind, Role, Roles};
+use crate::interface::{Audience, EntityType, Item, Kind, OWNER, Role, Roles};
 use crate::json::Json;
 use crate::limits::{CALL_FUEL_MAX, INDEXES_MAX, OWN_ROLES_MAX, TTL_MS_MAX, VALUE_BYTES_MAX};
 use crate::manifest::{EntityManifest, ItemManifest, Manifest, is_personal};
@@ -52,6 +52,9 @@ pub struct Access {
     pub read: Vec<String>,
     pub write: Vec<String>,
     pub take: Vec<String>,
+    /// The names of the permissions that each user has for the keys that they [own](crate::is_owner).
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub owner: Vec<String>,
 }
 
 /// A class of operations. No permission includes another.
@@ -81,7 +84,10 @@ impl Access {
     /// Whether no role is named. The space is then closed in mode `token`, and otherwise open.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
-        self.read.is_empty() && self.write.is_empty() && self.take.is_empty()
+        self.read.is_empty()
+            && self.write.is_empty()
+            && self.take.is_empty()
+            && self.owner.is_empty()
     }
 
     fn item(&self, space: &str, permission: Permission) -> Result<Item, String> {
@@ -104,6 +110,9 @@ impl Access {
                 Some(role) => roles.push(role),
                 None => drop(own_roles.insert(name.to_owned())),
             }
+        }
+        if self.owner.iter().any(|name| name == permission.name()) {
+            own_roles.insert(OWNER.to_owned());
         }
         roles.push(if self.is_empty() {
             Role::Anyone
@@ -270,6 +279,12 @@ impl Definition {
                     .to_owned(),
             );
         }
+        let is_right = |name: &String| matches!(name.as_str(), "read" | "write" | "take");
+        if !self.roles.owner.iter().all(is_right) {
+            return Err(
+                "`owner` lists rights, not roles: choose from read, write and take".to_owned(),
+            );
+        }
         if self.indexes.len() > INDEXES_MAX {
             return Err(format!("a space has at most {INDEXES_MAX} indexes"));
         }
@@ -357,14 +372,18 @@ impl Space {
         }
         let item = &self.entity.items[permission as usize];
         item.admit(roles, own).map_err(|_| {
-            let own = item.own_roles.iter().map(|role| format!("{name}:{role}"));
+            let own = item.own_roles.iter().map(|role| match role.as_str() {
+                OWNER => role.clone(),
+                _ => format!("{name}:{role}"),
+            });
             let needed: Vec<_> = own
                 .chain(item.roles.iter().map(|role| role.name().to_owned()))
                 .collect();
             format!(
-                "a {} in the space `{name}` needs the role {}",
+                "a {} in the space `{name}` needs the role {}{}",
                 item.name,
-                needed.join(" or ")
+                needed.join(" or "),
+                item.owner_advice()
             )
         })
     }

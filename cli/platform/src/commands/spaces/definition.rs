@@ -40,6 +40,9 @@ pub(crate) struct Settings {
     /// All roles that may take
     #[arg(long, value_name = "ROLES")]
     take: Vec<String>,
+    /// Each user's rights to the keys that begin with their ID: read, write, take
+    #[arg(long, value_name = "RIGHTS")]
+    owner: Vec<String>,
     /// Publish changes, with their values, through `grid export`
     #[arg(long)]
     export: bool,
@@ -112,6 +115,7 @@ impl Settings {
             (&self.read, &mut roles.read),
             (&self.write, &mut roles.write),
             (&self.take, &mut roles.take),
+            (&self.owner, &mut roles.owner),
         ] {
             if !given.is_empty() {
                 *list = names(&given.join(","));

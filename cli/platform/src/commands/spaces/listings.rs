@@ -93,6 +93,7 @@ fn settings(found: &Described, definition: &Definition) -> String {
         ("read", roles(&definition.roles.read)),
         ("write", roles(&definition.roles.write)),
         ("take", roles(&definition.roles.take)),
+        ("owner", definition.roles.owner.join(", ")),
         (
             "exported",
             if definition.export { "yes" } else { "no" }.to_owned(),
