@@ -76,19 +76,21 @@ pub(crate) struct Access {
 }
 
 impl Access {
+    /// `key` is the key or the prefix that the request names. It may admit the caller as its owner, so use the result for no other.
     pub(super) async fn of(
         shared: &Shared,
         by: &Caller,
         name: &str,
         permission: Permission,
+        key: &str,
     ) -> Result<Self, Failure> {
         if let Some(found) = cached(shared, name)
-            && let Ok(access) = Self::admit(shared, by, found, permission)
+            && let Ok(access) = Self::admit(shared, by, found, permission, key)
         {
             return Ok(access);
         }
         // A rejection needs the current definition.
-        Box::pin(Self::current(shared, by, name, permission)).await
+        Box::pin(Self::current(shared, by, name, permission, key)).await
     }
 
     /// Like [`Self::of`], without the cache.
@@ -97,8 +99,9 @@ impl Access {
         by: &Caller,
         name: &str,
         permission: Permission,
+        key: &str,
     ) -> Result<Self, Failure> {
-        Self::admit(shared, by, fetch(shared, name).await?, permission)
+        Self::admit(shared, by, fetch(shared, name).await?, permission, key)
     }
 
     /// For admin routes, which need no role and have no quota.
@@ -131,8 +134,12 @@ impl Access {
         by: &Caller,
         (cached_unit, space): (Arc<CachedUnit>, Arc<Space>),
         permission: Permission,
+        key: &str,
     ) -> Result<Self, Failure> {
-        let (user, roles, own_roles) = identity(shared, by, &space.name)?;
+        let (user, roles, mut own_roles) = identity(shared, by, &space.name)?;
+        if !space.definition.roles.owner.is_empty() && units::is_owner(user, key) {
+            own_roles.push(units::OWNER.to_owned());
+        }
         let is_open = shared.identity.is_trusted();
         let admitted = space.admit(permission, roles, &own_roles, !is_open);
         admitted.map_err(|message| failure_of(Code::Forbidden.with(message), roles))?;

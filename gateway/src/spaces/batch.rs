@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
+use processing_unit::units::is_owner;
 use processing_unit::units::limits::BATCH_OPERATIONS_MAX;
 use processing_unit::units::spaces::{Action, Done, Edit, Operation, Permission};
 use schemars::JsonSchema;
@@ -156,7 +157,18 @@ async fn serve(
         true => Permission::Take,
         false => Permission::Write,
     };
-    let access = Access::of(context.shared, &context.by.caller, &sent.space, permission).await?;
+    // The caller counts as the owner only if all keys are theirs.
+    let user = Some(context.by.caller.user.0);
+    let foreign = sent.operations.iter().find(|one| !is_owner(user, &one.key));
+    let key = &foreign.unwrap_or(&sent.operations[0]).key;
+    let access = Access::of(
+        context.shared,
+        &context.by.caller,
+        &sent.space,
+        permission,
+        key,
+    )
+    .await?;
     let (mut operations, mut views, mut bytes) = (Vec::new(), Vec::new(), 0);
     for (position, one) in sent.operations.into_iter().enumerate() {
         let one = one.parse(&sent.space).map_err(|mut failure| {

@@ -175,7 +175,7 @@ async fn change<T: From<Written>>(
     (space, key, if_version): (&str, &str, Option<u64>),
     edit: impl FnOnce() -> Result<Edit, Failure>,
 ) -> Result<T, Failure> {
-    let access = Access::of(context.shared, &context.by.caller, space, permission).await?;
+    let access = Access::of(context.shared, &context.by.caller, space, permission, key).await?;
     let action = Action::One(operation(space, key, if_version, edit()?)?);
     written(
         access
@@ -219,7 +219,14 @@ struct SpaceRead {
 
 async fn read(context: CallContext<'_>, (): (), sent: SpaceRead) -> Result<ReadReply, Failure> {
     let shared = context.shared;
-    let access = Access::of(shared, &context.by.caller, &sent.space, Permission::Read).await?;
+    let access = Access::of(
+        shared,
+        &context.by.caller,
+        &sent.space,
+        Permission::Read,
+        &sent.key,
+    )
+    .await?;
     let entry = read_entry(shared, &access, &sent.key, sent.stale).await?;
     Ok(ReadReply(SpaceFound { entry }))
 }

@@ -86,12 +86,17 @@ async fn serve(
         &context.by.caller,
         &sent.space,
         Permission::Read,
+        sent.prefix(),
     )
     .await?;
     sent.page(context.shared, &access, context.coverage).await
 }
 
 impl SpaceQuery {
+    pub(super) fn prefix(&self) -> &str {
+        self.prefix.as_deref().unwrap_or_default()
+    }
+
     /// `in_path` is the space that the URL's path names.
     pub(crate) fn from_url(uri: &Uri, in_path: Option<&str>) -> Result<(Self, Coverage), Failure> {
         #[derive(Deserialize, JsonSchema)]

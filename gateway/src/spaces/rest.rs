@@ -73,7 +73,7 @@ async fn list(shared: SharedState, name: SpacePath, request: Request) -> HttpRes
     let (name, (parts, body)) = (decoded(name)?, request.into_parts());
     let (query, coverage) = SpaceQuery::from_url(&parts.uri, Some(&name))?;
     let caller = caller_or_guest(&shared, &parts);
-    let access = Access::of(&shared, &caller, &name, Permission::Read).await?;
+    let access = Access::of(&shared, &caller, &name, Permission::Read, query.prefix()).await?;
     let Ok(body) = Body::from_request(Request::new(body), &shared.0).await;
     reject_body(body).await?;
     ok(&query.page(&shared, &access, coverage).await?)
@@ -106,7 +106,7 @@ impl Target {
         let (mut parts, body) = request.into_parts();
         let path = Path::<(String, String)>::from_request_parts(&mut parts, &()).await;
         let ((name, key), caller) = (decoded(path)?, caller_or_guest(shared, &parts));
-        let access = Access::of(shared, &caller, &name, permission).await?;
+        let access = Access::of(shared, &caller, &name, permission, &key).await?;
         let Ok(body) = Body::from_request(Request::new(body), shared).await;
         Ok((
             Self {

@@ -149,10 +149,12 @@ struct Taker<'a> {
 impl<'a> Taker<'a> {
     async fn new(context: CallContext<'a>, sent: SpaceTake) -> Result<Self, Failure> {
         let (shared, by) = (context.shared, context.by);
-        let access = Access::of(shared, &by.caller, &sent.space, Permission::Take).await?;
         let conditions = sent.conditions.as_deref().map(RawValue::get);
         let filter = Filter::parse(sent.group.as_deref(), sent.prefix.as_deref(), conditions)
             .map_err(Failure::bad_request)?;
+        let selected = sent.key.as_deref().unwrap_or(&filter.prefix);
+        let access =
+            Access::of(shared, &by.caller, &sent.space, Permission::Take, selected).await?;
         let key = sent.key.as_deref().map(|key| Key::new(&sent.space, key));
         let key = key.transpose().map_err(Failure::bad_request)?;
         if key.is_some() && filter != Filter::default() {
@@ -263,8 +265,14 @@ impl<'a> Taker<'a> {
             },
             None if self.filter.conditions.is_empty() => plan_of(&self.access, &self.filter)?,
             None => {
-                let current =
-                    Access::current(self.shared, &self.by.caller, space, Permission::Take).await?;
+                let current = Access::current(
+                    self.shared,
+                    &self.by.caller,
+                    space,
+                    Permission::Take,
+                    &self.filter.prefix,
+                )
+                .await?;
                 plan_of(&current, &self.filter)?
             }
         };

@@ -80,6 +80,7 @@ impl Watch {
             &caller,
             &request.space,
             Permission::Read,
+            &request.filter.prefix,
         ))
         .await?;
         let (sole_partition, partitions) =
@@ -190,6 +191,7 @@ impl Watch {
             &caller,
             &self.space,
             Permission::Read,
+            &self.filter.prefix,
         ))
         .await?;
         let plan = plan_of(&self.access, &self.filter)?;
