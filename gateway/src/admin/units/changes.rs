@@ -142,6 +142,18 @@ pub(super) async fn start(
     (unit, expected_epoch): (&str, u64),
     action: Action,
 ) -> Result<u64, Failure> {
+    if let Action::Deploy(release) = &action
+        && shared.grid.client.feature_level() < processing_unit::LEVEL_LEASES
+        && let entities = &release.interface.entities
+        && entities
+            .iter()
+            .flat_map(|entity| &entity.items)
+            .any(processing_unit::units::Item::admits_owner)
+    {
+        return Err(refused(
+            "owners' rights need a finished upgrade: upgrade every node, then run `grid upgrade finish`",
+        ));
+    }
     let digest = match &action {
         Action::Deploy(release) => release.digest.clone(),
         Action::Limit(limits) => format!("{limits:?}"),
