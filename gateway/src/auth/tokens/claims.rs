@@ -12,6 +12,8 @@ use uuid::Uuid;
 
 /// Length of a UUID with its hyphens.
 const UUID_BYTES: usize = 36;
+/// Only these claims are split at spaces: a group named `site admin` must not grant `admin`.
+const SCOPE_CLAIMS: [&str; 2] = ["scope", "scp"];
 /// Values of the claim `typ` for access tokens.
 pub(crate) const ACCESS_TYPES: &[&str] = &["Bearer", "at+jwt"];
 /// Values of the claim `typ` for ID tokens.
@@ -71,18 +73,70 @@ impl Claims {
         methods.any(|method| wanted.iter().any(|one| one == method))
     }
 
+    /// Whether the token has an `aud` that the library has compared. The library skips one of another type.
+    pub(crate) fn has_audience(&self) -> bool {
+        match self.others.get("aud") {
+            Some(Value::Array(all)) => all.iter().all(Value::is_string),
+            one => one.is_some_and(Value::is_string),
+        }
+    }
+
+    /// The client of an access token without `aud`. `None` also for Cognito's other tokens, and for Clerk's unfinished logins.
+    pub(crate) fn client_without_audience(&self) -> Option<&str> {
+        let claim = |name: &str| self.others.get(name);
+        let is_usable = claim("aud").is_none()
+            && claim("token_use").is_none_or(|kind| kind == "access")
+            && claim("sts").is_none_or(|status| status != "pending");
+        claim("client_id")
+            .or(claim("azp"))?
+            .as_str()
+            .filter(|_| is_usable)
+    }
+
+    /// The values of the claim with this name, or else at this dotted path. `None` if the path crosses a value that is no object.
+    fn values_of(&self, claim: &str) -> Option<&[Value]> {
+        let mut found = self.others.get(claim);
+        if found.is_none()
+            && let Some((first, rest)) = claim.split_once('.')
+        {
+            found = self.others.get(first);
+            for name in rest.split('.') {
+                found = match found {
+                    None | Some(Value::Null) => None,
+                    Some(parent) => parent.as_object()?.get(name),
+                };
+            }
+        }
+        Some(match found {
+            Some(Value::Array(values)) => values.as_slice(),
+            None | Some(Value::Null) => &[],
+            Some(one) => std::slice::from_ref(one),
+        })
+    }
+
+    /// Whether `claim` has more than names: an object, a number, or a list that was joined into one text.
+    pub(crate) fn has_unreadable_roles(&self, claim: &str) -> bool {
+        self.values_of(claim).is_none_or(|values| match values {
+            [Value::String(text)] => {
+                !SCOPE_CLAIMS.contains(&claim) && text.contains([' ', ',', '['])
+            }
+            _ => !values.iter().all(Value::is_string),
+        })
+    }
+
     /// The roles in `claim`, and Keycloak's roles for the realm and for `client`.
     pub(crate) fn role_names(&self, claim: &str, client: &str) -> impl Iterator<Item = &str> {
-        let named = match self.others.get(claim) {
-            Some(Value::Array(names)) => names.as_slice(),
-            Some(one) => std::slice::from_ref(one),
-            None => &[],
-        };
+        let is_scope = SCOPE_CLAIMS.contains(&claim);
+        let values = self.values_of(claim).unwrap_or_default();
+        let named = values
+            .iter()
+            .filter_map(Value::as_str)
+            .flat_map(move |text| text.split(move |c: char| is_scope && c == ' '));
         let realm = self.realm_access.iter().flat_map(|access| &access.roles);
         let client = self.resource_access.get(client);
         let client = client.into_iter().flat_map(|access| &access.roles);
         let keycloak_roles = realm.chain(client).map(String::as_str);
-        named.iter().filter_map(Value::as_str).chain(keycloak_roles)
+        named.chain(keycloak_roles)
     }
 }
 
@@ -123,6 +177,29 @@ mod tests {
         assert_eq!(roles(&shaped, named, "x"), only("host"));
         assert_eq!(roles(&shaped, "group", "x"), only("bidder"));
         assert_eq!(roles(&shaped, "groups", "x"), Roles::default());
+    }
+
+    #[test]
+    fn a_roles_claim_is_read_or_reported() {
+        for (claim, rest, is_admin, is_reported) in [
+            ("roles", "", false, false),
+            ("roles", r#","roles":null"#, false, false),
+            ("roles", r#","roles":"site admin""#, false, true),
+            ("roles", r#","roles":{"admin":false}"#, false, true),
+            ("roles", r#","roles":["admin",7]"#, true, true),
+            ("scp", r#","scp":"openid admin""#, true, false),
+            ("a.b", r#","a":{"b":["admin"]}"#, true, false),
+            ("a.b", r#","a":{}"#, false, false),
+            ("a.b", r#","a":"admin""#, false, true),
+        ] {
+            let token = claims(rest);
+            assert_eq!(
+                roles(&token, claim, "x").has(Role::ADMIN),
+                is_admin,
+                "{rest}"
+            );
+            assert_eq!(token.has_unreadable_roles(claim), is_reported, "{rest}");
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use grid::jobs::Job;
@@ -43,6 +44,8 @@ pub enum TokenError {
     NotYetValid,
     Issuer,
     Audience,
+    /// The token has no audience, and its client is not configured.
+    Client,
     /// A required claim is missing or invalid.
     Claims,
     /// The lifetime exceeds `token_life_max_s`.
@@ -65,7 +68,7 @@ impl TokenError {
             Self::NotYetValid => "not_yet_valid",
             Self::Issuer => "issuer",
             Self::Audience => "audience",
-            Self::Claims => "claims",
+            Self::Claims | Self::Client => "claims",
             Self::TooLong => "life_too_long",
             Self::Revoked => "revoked",
             Self::Ticket => "ticket",
@@ -87,6 +90,9 @@ impl TokenError {
             Self::NotYetValid => "the token is not valid yet",
             Self::Issuer => "the token is from another issuer",
             Self::Audience => "the token is for another audience",
+            Self::Client => {
+                "the token has no `aud`, and gateway.identity.client does not list its `client_id` or `azp`"
+            }
             Self::Claims => "the token has missing or invalid claims",
             Self::TooLong => "the token's lifetime is too long",
             Self::Revoked => "the token was revoked; log in again",
@@ -118,6 +124,8 @@ impl TokenError {
 struct ClaimRules {
     issuers: Vec<String>,
     audience: String,
+    /// The clients whose tokens need no `aud`.
+    trusted_clients: Vec<String>,
     /// Accepted values of the claim `typ`.
     types: &'static [&'static str],
     roles_claim: String,
@@ -148,6 +156,21 @@ struct Provider {
     /// The values of the claim `amr` (authentication methods) that prove a second factor.
     second_factor_amr: Vec<String>,
     keys: KeySource,
+    /// The minute of the last warning about the roles claim, since the Unix epoch.
+    warned_minute: AtomicU64,
+}
+
+impl Provider {
+    fn warn_of_unreadable_roles(&self, caller: &Caller, now_s: u64) {
+        let minute = now_s / 60;
+        if self.warned_minute.swap(minute, Ordering::Relaxed) != minute {
+            tracing::warn!(
+                claim = %self.rules.roles_claim,
+                user = %caller.user.0,
+                "a token's roles cannot be read: set gateway.identity.roles_claim to the name or dotted path of a list of role names"
+            );
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -168,6 +191,7 @@ impl ClaimRules {
         Self {
             issuers: vec![OWN_ISSUER.to_owned()],
             audience: OWN_AUDIENCE.to_owned(),
+            trusted_clients: Vec::new(),
             types: ACCESS_TYPES,
             roles_claim: "roles".to_owned(),
             client: OWN_AUDIENCE.to_owned(),
@@ -191,6 +215,12 @@ impl ClaimRules {
         Self {
             issuers: settings.issuers(),
             audience,
+            trusted_clients: match (&settings.client, settings.login_token) {
+                (Some(names), LoginToken::AccessToken) => {
+                    names.split_whitespace().map(str::to_owned).collect()
+                }
+                _ => Vec::new(),
+            },
             types,
             roles_claim: settings.roles_claim.clone(),
             client: client.clone(),
@@ -240,6 +270,7 @@ impl Verifier {
                 has_tenants: !settings.tenants.is_empty(),
                 second_factor_amr: settings.second_factor_amr.clone(),
                 keys,
+                warned_minute: AtomicU64::new(0),
             }),
             app_roles,
             algorithms: settings
@@ -356,6 +387,9 @@ impl Verifier {
         let mut caller = caller(&claims, rules, self.app_roles);
         caller.has_second_factor = claims.has_method(&provider.second_factor_amr);
         caller.unit_roles = unit_roles(&claims, rules);
+        if claims.has_unreadable_roles(&rules.roles_claim) {
+            provider.warn_of_unreadable_roles(&caller, now_s);
+        }
         let profile = self.profile_claims.remember(caller.user, claims.others());
         Ok((caller, profile))
     }
@@ -372,10 +406,16 @@ impl Verifier {
         validation.validate_nbf = true;
         validation.set_issuer(&rules.issuers);
         validation.set_audience(&[&rules.audience]);
-        validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
+        validation.set_required_spec_claims(&["exp", "iss", "sub"]);
         let claims = decode::<Claims>(token, key, &validation)
             .map_err(|error| TokenError::of(error.kind()))?
             .claims;
+        if !claims.has_audience() {
+            let client = claims.client_without_audience().ok_or(TokenError::Claims)?;
+            if !rules.trusted_clients.iter().any(|one| one == client) {
+                return Err(TokenError::Client);
+            }
+        }
         if claims.sub.is_empty() || !claims.has_type(rules.types) {
             return Err(TokenError::Claims);
         }

@@ -1,4 +1,4 @@
-//! Tokens in the documented formats of Auth0, Entra ID and Google, and a provider that requires a client secret.
+//! Tokens in the documented formats of Auth0, Cognito, Clerk, Entra ID and Google, and a provider that requires a client secret.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use grid_config::{DefaultRole, LoginToken};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::accounts::identity_provider::{Provider, RSA, RSA_NEXT, bearer, now_s};
+use crate::accounts::identity_provider::{ISSUER, Provider, RSA, RSA_NEXT, bearer, now_s};
 use crate::harness::{Grid, person};
 
 /// Bids on an auction that does not exist. Returns `not_found` if the token may bid, or else the reason for its rejection.
@@ -52,6 +52,37 @@ async fn auth0_has_roles_in_a_custom_claim() {
     assert_eq!(bid(&grid, &token(claims[1])).await, "role_missing");
     // The opaque token that Auth0 issues if no audience was requested.
     assert_eq!(bid(&grid, "pDkJ3yBZzZ8GcTtC").await, "malformed");
+    grid.stop().await;
+}
+
+#[tokio::test]
+async fn cognito_and_clerk_name_a_client_instead_of_an_audience() {
+    let provider = Provider::start(&[RSA]).await;
+    let grid = provider
+        .grid(|identity| {
+            identity.client = Some("web https://shop.example".to_owned());
+            identity.roles_claim = "cognito:groups".to_owned();
+        })
+        .await;
+    let cognito = json!({"sub": person(1), "client_id": "web", "token_use": "access", "cognito:groups": ["bidder"]});
+    let clerk = json!({"sub": "user_2a", "azp": "https://shop.example", "v": 2, "fva": [7, -1], "o": {"rol": "admin"}});
+    for (base, claim, value, answer) in [
+        (&cognito, "scope", json!("openid"), "not_found"),
+        (&cognito, "client_id", json!("another"), "claims"),
+        (&cognito, "token_use", json!("id"), "claims"),
+        (&cognito, "aud", json!("another"), "audience"),
+        (&cognito, "aud", json!(7), "claims"),
+        (&clerk, "sts", json!("active"), "role_missing"),
+        (&clerk, "sts", json!("pending"), "claims"),
+        (&clerk, "azp", Value::Null, "claims"),
+    ] {
+        let mut claims = base.clone();
+        claims["iss"] = ISSUER.into();
+        claims["iat"] = now_s().into();
+        claims["exp"] = (now_s() + 600).into();
+        claims[claim] = value;
+        assert_eq!(bid(&grid, &RSA.sign(&claims)).await, answer, "{claims}");
+    }
     grid.stop().await;
 }
 
