@@ -42,6 +42,9 @@ pub struct Field {
     pub path: String,
     /// Follows from the field's schema at deployment.
     pub order: Order,
+    /// Whether a time without an offset sorts as UTC. Otherwise it cannot be indexed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub assumes_utc: bool,
 }
 
 /// How the strings in a field sort.
@@ -59,6 +62,12 @@ pub enum Order {
 impl Field {
     pub(crate) fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), String> {
         scalar::encode(json, self.order, out)
+            .or_else(|problem| match json.strip_suffix('"') {
+                Some(start) if self.assumes_utc => {
+                    scalar::encode(&format!("{start}Z\""), self.order, out)
+                }
+                _ => Err(problem),
+            })
             .map_err(|problem| format!("the indexed field `{}` {problem}", self.path))
     }
 }

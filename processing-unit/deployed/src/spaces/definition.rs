@@ -16,7 +16,7 @@ use sha2::{Digest as _, Sha256};
 use crate::interface::{Audience, EntityType, Item, Kind, OWNER, Role, Roles};
 use crate::json::Json;
 use crate::limits::{CALL_FUEL_MAX, INDEXES_MAX, OWN_ROLES_MAX, TTL_MS_MAX, VALUE_BYTES_MAX};
-use crate::manifest::{EntityManifest, ItemManifest, Manifest, is_personal};
+use crate::manifest::{EntityManifest, FieldType, ItemManifest, Manifest, is_personal};
 use crate::names::check_name;
 use crate::ordering::{Field, Index, Order};
 use crate::release::Release;
@@ -38,6 +38,9 @@ pub struct Definition {
     pub ttl_ms: Option<u64>,
     /// The JSON Schema that each written value must follow.
     pub schema: Option<Value>,
+    /// Whether the schema dates from `LEVEL_LEASES` or later. The gateway decides that, so it is stored beside the settings.
+    #[serde(skip)]
+    pub has_revised_formats: bool,
     /// Who may use the space.
     pub roles: Access,
     /// Whether the exporter may publish the entries' changes, with their values.
@@ -141,16 +144,20 @@ impl Access {
 pub(crate) struct SpaceManifest {
     name: String,
     space: Definition,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    revised_formats: bool,
 }
 
 impl SpaceManifest {
     pub(crate) fn of(json: &Json) -> Option<Self> {
-        serde_json::from_str(json.as_str()).ok()
+        let mut stored: Self = serde_json::from_str(json.as_str()).ok()?;
+        stored.space.has_revised_formats = stored.revised_formats;
+        Some(stored)
     }
 
     /// Describes the space as a unit. Its first items are the permissions, in their order.
     pub(crate) fn expand(self) -> Result<Manifest, String> {
-        let Self { name, space } = self;
+        let Self { name, space, .. } = self;
         check_name(&name)?;
         space.check()?;
         let item = |permission| space.roles.item(&name, permission);
@@ -179,6 +186,11 @@ impl SpaceManifest {
         }
         items.extend(space.indexes.iter().map(|paths| {
             let fields = paths.iter().cloned().map(|path| Field {
+                assumes_utc: space.has_revised_formats
+                    && space
+                        .schema
+                        .as_ref()
+                        .is_some_and(|schema| FieldType::at(schema, &path) == FieldType::Time),
                 path,
                 order: Order::Plain,
             });
@@ -233,6 +245,7 @@ impl Definition {
         let stored = SpaceManifest {
             name: name.to_owned(),
             space: self.clone(),
+            revised_formats: self.has_revised_formats,
         };
         let text = serde_json::to_vec(&stored).map_err(|error| error.to_string())?;
         let json = Json::parse(&text, VALUE_BYTES_MAX)
@@ -259,7 +272,7 @@ impl Definition {
     pub(crate) fn compile(&self) -> Result<Option<Schema>, String> {
         self.schema
             .as_ref()
-            .map(|schema| Schema::compile(schema, Dialect::Standard))
+            .map(|schema| Schema::compile(schema, Dialect::Standard, self.has_revised_formats))
             .transpose()
     }
 

@@ -28,7 +28,7 @@ const NAME_BYTES_MAX: usize = 64;
 /// # Errors
 /// The first part that does not fit.
 pub fn check_value(schema: &Value, json: &Json) -> Result<(), String> {
-    Schema::compile(schema, Dialect::Unit)?
+    Schema::compile(schema, Dialect::Unit, false)?
         .check(json.as_str())
         .0
 }
@@ -342,16 +342,10 @@ impl Check<'_> {
                     format!("has {relation} than {limit} {of}")
                 })
             }
-            (Rule::Format((name, pattern)), Tree::Text(text)) => {
-                let hint = if name.ends_with("time") {
-                    ", which needs seconds and `Z` or an offset"
-                } else {
-                    ""
-                };
-                require(self.is_match(pattern, text)?, || {
-                    format!("is not in the format `{name}`{hint}")
-                })
-            }
+            (Rule::Format(format), Tree::Text(text)) => require(
+                self.is_match(&format.pattern, text)? && !format.has_false_leap_second(text),
+                || format!("is not in the format `{}`{}", format.name, format.hint()),
+            ),
             (Rule::Pattern(source, pattern), Tree::Text(text)) => {
                 require(self.is_match(pattern, text)?, || {
                     format!("does not match `{source}`")

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::formats;
+use super::formats::{self, Format};
 use super::pattern::Pattern;
 use super::tree::{Tree, is_multiple};
 use crate::interface::quoted_list;
@@ -60,7 +60,7 @@ pub(super) enum Rule {
         limit: u64,
         side: Ordering,
     },
-    Format(&'static (&'static str, Pattern)),
+    Format(&'static Format),
     Pattern(String, Pattern),
     Tuple(Vec<Id>),
     /// Applies after skipping this many items.
@@ -93,10 +93,15 @@ pub(crate) struct Schema {
 
 impl Schema {
     /// An error names the keyword and its location.
-    pub(crate) fn compile(root: &Value, dialect: Dialect) -> Result<Self, String> {
+    pub(crate) fn compile(
+        root: &Value,
+        dialect: Dialect,
+        has_revised_formats: bool,
+    ) -> Result<Self, String> {
         let mut compiler = Compiler {
             root,
             dialect,
+            has_revised_formats,
             subschemas: vec![("#".to_owned(), root)],
             references: BTreeMap::new(),
             location: String::new(),
@@ -121,6 +126,7 @@ impl Schema {
 struct Compiler<'a> {
     root: &'a Value,
     dialect: Dialect,
+    has_revised_formats: bool,
     /// The subschemas by their IDs, each with its location. A queue, because references may form long chains.
     subschemas: Vec<(String, &'a Value)>,
     references: BTreeMap<&'a str, Id>,
@@ -189,7 +195,11 @@ impl<'a> Compiler<'a> {
             let find = |known: &str| known.split(' ').position(|one| one == keyword);
             if let Some(at) = find(KEYWORDS) {
                 ordered.insert(at, keyword);
-            } else if is_strict && find(ANNOTATIONS).is_none() && !keyword.starts_with("x-") {
+            } else if is_strict
+                && find(ANNOTATIONS).is_none()
+                && !keyword.starts_with("x-")
+                && (keyword != "contentSchema" || !self.has_revised_formats)
+            {
                 return Err(format!(
                     "the keyword `{keyword}` is not supported: correct or remove it"
                 ));
@@ -285,8 +295,32 @@ impl<'a> Compiler<'a> {
                 return Err("is supported only at the top".to_owned());
             }
             "then" | "else" | "$id" | "$defs" | "definitions" => return Ok(None),
+            "format" => return self.format(value, schema.get("pattern").is_some()),
             _ => return self.assertion(keyword, value),
         }))
+    }
+
+    fn format(&self, value: &Value, has_pattern: bool) -> Result<Option<Rule>, String> {
+        let name = text(value)?;
+        if let Some((low, high)) = formats::integer_range(name) {
+            return Ok(Some(Rule::Range(low.to_string(), high.to_string())));
+        }
+        if self.dialect == Dialect::Unit || formats::HINTS.contains(&name) {
+            return Ok(None);
+        }
+        let is_hint = match self.has_revised_formats {
+            // Zod names each of its checks as a format, and defines it by a pattern.
+            true => has_pattern || formats::REVISED_HINTS.contains(&name),
+            false => name == "uri-reference",
+        };
+        let found = Format::all(self.has_revised_formats).find(|format| format.name == name);
+        if found.is_none() && !is_hint {
+            let known = quoted_list(Format::all(false).map(|format| format.name));
+            return Err(format!(
+                "{value} is not supported: use a `pattern`, or one of {known}"
+            ));
+        }
+        Ok(found.map(Rule::Format))
     }
 
     fn assertion(&self, keyword: &str, value: &Value) -> Result<Option<Rule>, String> {
@@ -343,21 +377,7 @@ impl<'a> Compiler<'a> {
                     .map(|(name, others)| names(others).map(|others| (Some(name.clone()), others)));
                 Rule::Required(lists.collect::<Result<_, _>>()?)
             }
-            "format" if let Some((low, high)) = formats::integer_range(text(value)?) => {
-                Rule::Range(low.to_string(), high.to_string())
-            }
-            "format" | "pattern" if self.dialect == Dialect::Unit => return Ok(None),
-            "format" if formats::HINTS.contains(&text(value)?) => return Ok(None),
-            "format" => Rule::Format(
-                formats::STRING_FORMATS
-                    .iter()
-                    .find(|(name, _)| value == name)
-                    .ok_or_else(|| {
-                        let known =
-                            quoted_list(formats::STRING_FORMATS.iter().map(|(name, _)| *name));
-                        format!("{value} is not supported: use a `pattern`, or one of {known}")
-                    })?,
-            ),
+            "pattern" if self.dialect == Dialect::Unit => return Ok(None),
             "pattern" => {
                 let source = text(value)?;
                 Rule::Pattern(

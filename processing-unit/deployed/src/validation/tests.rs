@@ -218,3 +218,58 @@ fn altering_a_space_reports_what_it_puts_at_risk() {
     let first_roles = manifest(json!({"roles": {"read": ["user"]}}));
     assert_eq!(deployment_breaks(&manifest(json!({})), &first_roles), []);
 }
+
+/// As [`CASES`], for the revised formats.
+const REVISED_CASES: &str = r#"
+{"format":"uuid4"} ; "4dac0c2b-44f6-4e58-b1d5-834a2085f74d" ; "4dac0c2b-44f6-1e58-b1d5-834a2085f74d"
+{"format":"date-time"} ; "2027-01-03T00:23:12.229916" "1998-12-31T15:59:60.1-08:00" ; "2027-01-03" "1998-12-31T23:58:60Z"
+{"format":"time"} ; "01:02:00" "01:29:60+01:30" ; "23:59:60+01:00"
+{"format":"duration"} ; "-P1Y34DT23H59M56.5S" "PT1,5S" ; "P"
+{"format":"email"} ; "jörg@example.org" "\"a..b\"@[127.0.0.1]" ; "a@b=c.org"
+{"format":"uri"} ; "http://[::1]:80/ü?q={a}|b" "urn:a:b" ; "http://a:b/" "http://a/%zz" "/a"
+{"format":"ipvanynetwork"} ; "::/0" "10.0.0.0/8" ; "10.0.0.0/33"
+{"format":"starts_with","pattern":"^a.*"} ; "ab" ; "b"
+{"format":"file-path","contentSchema":{},"type":"string"} ; "/" ; 1"#;
+
+fn revised(json: Value) -> Definition {
+    Definition {
+        has_revised_formats: true,
+        ..definition(json)
+    }
+}
+
+#[test]
+fn revised_formats_accept_what_pydantic_and_zod_write() {
+    for line in REVISED_CASES.lines().skip(1) {
+        let parts: Vec<_> = line.split(" ; ").collect();
+        let schema: Value = serde_json::from_str(parts[0]).unwrap();
+        let (release, _) = revised(json!({"schema": schema})).prepare("jobs").unwrap();
+        let space = release.space.unwrap();
+        for (values, fits) in [(parts[1], true), (parts[2], false)] {
+            for value in values.split(' ') {
+                assert_eq!(space.check(value).0.is_ok(), fits, "{value} in {schema}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_time_without_an_offset_is_indexed_as_utc() {
+    let schema = json!({"properties": {"at": {"type": "string", "format": "date-time"}}});
+    let (release, _) = revised(json!({"schema": schema, "indexes": [["at"]]}))
+        .prepare("jobs")
+        .unwrap();
+    let decoded: Release = codec::decode(&codec::encode(&release).unwrap()).unwrap();
+    assert_eq!(decoded, release);
+    let space = decoded.space.unwrap();
+    let (_, _, index) = space.entity.indexes().next().unwrap();
+    let [naive, aware] = ["2030-01-31T18:00:00", "2030-01-31T19:00:00+01:00"].map(|at| {
+        let mut key = Vec::new();
+        assert_eq!(
+            index.encode(&json!({"at": at}).to_string(), &mut key),
+            Ok(true)
+        );
+        key
+    });
+    assert_eq!(naive, aware);
+}
