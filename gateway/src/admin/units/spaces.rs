@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use processing_unit::LEVEL_SPACES;
 use processing_unit::units::compatibility::{Class, deployment_breaks};
 use processing_unit::units::spaces::Definition;
 use processing_unit::units::{Action, Description};
+use processing_unit::{LEVEL_LEASES, LEVEL_SPACES};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -49,6 +49,7 @@ fn summary(shared: &Shared, listed: &UnitSummary, found: Option<&Description>) -
         "space": listed.status.unit,
         "epoch": found.map_or(0, |found| found.epoch),
         "definition": definition,
+        "revised_formats": definition.as_ref().is_some_and(|one| one.has_revised_formats),
         "pending": found.and_then(|found| found.pending.as_ref()),
         "entries": listed.status.entities,
         "bytes": listed.status.bytes,
@@ -190,7 +191,12 @@ async fn plan_deployment(
     for class in &request.allow {
         allow.push(parse_break_class(class)?);
     }
-    let (definition, space) = (request.definition.unwrap_or_default(), name.to_owned());
+    let (mut definition, space) = (request.definition.unwrap_or_default(), name.to_owned());
+    // An unchanged schema keeps its formats, so that writes which were valid stay valid.
+    definition.has_revised_formats = match current.and_then(definition_of) {
+        Some(old) if old.schema == definition.schema => old.has_revised_formats,
+        _ => definition.schema.is_some() && shared.grid.client.feature_level() >= LEVEL_LEASES,
+    };
     let prepared = run_blocking(move || definition.prepare(&space)).await?;
     let (release, manifest) = prepared.map_err(Failure::bad_request)?;
     let pending = current.and_then(|found| found.pending.as_ref());

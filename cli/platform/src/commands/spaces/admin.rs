@@ -28,6 +28,8 @@ pub(super) struct Described {
     pub(super) space: String,
     pub(super) epoch: u64,
     pub(super) definition: Option<Definition>,
+    #[serde(default)]
+    revised_formats: bool,
     pub(super) pending: Option<Progress>,
     pub(super) entries: u64,
     pub(super) bytes: u64,
@@ -99,7 +101,11 @@ impl SpaceName {
     }
 
     pub(super) async fn describe(&self, api: &Api) -> anyhow::Result<Described> {
-        api.get(&self.path("")).await
+        let mut found: Described = api.get(&self.path("")).await?;
+        if let Some(definition) = &mut found.definition {
+            definition.has_revised_formats = found.revised_formats;
+        }
+        Ok(found)
     }
 
     /// Returns one result for each operation. Retries share an idempotency key, so each operation applies once.
