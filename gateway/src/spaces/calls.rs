@@ -126,7 +126,7 @@ pub(crate) fn limit_batch_reads(
 
 /// Checks and normalises a value or a patch. `label` names it in errors.
 pub(super) fn parse_value(label: &str, json: &str) -> Result<Json, Failure> {
-    Json::parse(json.as_bytes(), VALUE_BYTES_MAX).map_err(|reason| {
+    Json::parse_value(json.as_bytes(), VALUE_BYTES_MAX).map_err(|reason| {
         match json.len() > VALUE_BYTES_MAX {
             true => Failure::new(
                 ErrorCode::MessageTooLarge,

@@ -142,7 +142,7 @@ pub(super) async fn put(context: &Context, args: &PutArgs) -> anyhow::Result<()>
         .or((args.value == "-").then_some("-"))
     {
         Some(path) => read_json(Path::new(path))?,
-        None => Json::parse(args.value.as_bytes(), VALUE_BYTES_MAX).map_err(|reason| {
+        None => Json::parse_value(args.value.as_bytes(), VALUE_BYTES_MAX).map_err(|reason| {
             Failure::Usage(format!(
                 r#"the value {reason}; write it like '{{"name":"Ann"}}', '"text"' or @FILE"#
             ))
