@@ -9,6 +9,7 @@ mod deployed;
 mod described;
 mod harness;
 mod no_apps;
+mod owners;
 mod partial_lists;
 mod payments;
 mod replicas;

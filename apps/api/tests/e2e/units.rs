@@ -17,12 +17,16 @@ const PAGE: &str = "https://app.example";
 
 /// The unit `board`, whose command `save` stores its input as the state, and emits it.
 pub(crate) fn board(grouped: bool, listing_role: &str) -> Vec<u8> {
+    board_for("editor", grouped, listing_role)
+}
+
+pub(crate) fn board_for(role: &str, grouped: bool, listing_role: &str) -> Vec<u8> {
     let fields =
         json!({"rank": {"type": "integer"}, "by": {"type": "string"}, "text": {"type": "string"}});
     let state = json!({"type": "object", "properties": fields});
     let items = json!([
-        {"kind": "command", "name": "save", "roles": ["editor"]},
-        {"kind": "watch", "name": "get", "roles": ["editor"]},
+        {"kind": "command", "name": "save", "roles": [role]},
+        {"kind": "watch", "name": "get", "roles": [role]},
         {"kind": "event", "name": "saved"},
         {"kind": "listing", "name": "all", "roles": [listing_role]},
         {"kind": "index", "name": "by_rank", "fields": ["rank"], "roles": ["anyone"]},
@@ -56,7 +60,7 @@ fn save(id: &str, input: &Value) -> Value {
 }
 
 /// Repeats a request while the unit's share is used up.
-async fn admitted(client: &mut Client, request: Value) -> Value {
+pub(crate) async fn admitted(client: &mut Client, request: Value) -> Value {
     with_timeout("the unit's share", async {
         loop {
             let reply = client.request(request.clone()).await;
