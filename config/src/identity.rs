@@ -112,7 +112,8 @@ pub struct IdentitySettings {
     /// The required audience of tokens, the claim `aud`. Default `spacegrid`.
     pub audience: String,
     /// The client whose roles apply besides the realm's: `resource_access.<client>.roles`. Default none: the client
-    /// named like the audience.
+    /// named like the audience. If set, an access token without `aud` is accepted when this lists its `client_id` or `azp`;
+    /// separate several with spaces.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
     /// The claim with a user's roles, such as `https://shop.example/roles`. Keycloak's role claims apply too. Default
