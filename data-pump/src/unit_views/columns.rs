@@ -36,6 +36,8 @@ const DATE: &str = "(?!0000)(?:[0-9]{4}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1[0-9]|2[
     |(?:[0-9]{2}(?:0[48]|[2468][048]|[13579][26])|(?:[02468][048]|[13579][26])00)-02-29)";
 const TIME_WITH_OFFSET: &str = "[Tt ](?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](?:[.][0-9]{1,9})?\
     (?:[Zz]|[+-](?:0[0-9]|1[0-5]):[0-5][0-9])";
+/// A time without an offset counts as UTC, as in a space's index, and not as the session's zone.
+const NAIVE_TIME: &str = "^([0-9-]+[Tt ][0-9:.]+)$";
 /// A longer text is not cast. This keeps decimals within the range of `numeric`.
 const CAST_BYTES_MAX: usize = 1_000;
 
@@ -108,7 +110,7 @@ impl ColumnType {
             Self::Uuid => if_matches(&text, UUID),
             // A zone's name may follow the offset, in brackets.
             Self::DateTime => if_matches(
-                &format!("split_part({text}, '[', 1)"),
+                &format!(r"regexp_replace(split_part({text}, '[', 1), '{NAIVE_TIME}', E'\\1Z')"),
                 &[DATE, TIME_WITH_OFFSET].concat(),
             ),
             Self::Bigint => integer((i64::MIN, i64::MAX)),

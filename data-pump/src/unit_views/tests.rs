@@ -177,6 +177,7 @@ async fn decimals_times_and_uuids_get_their_types_only_from_interface_2() {
         ("-19.90", "-19.90"),
         ("1970-01-01T01:00:01.5+01:00[Europe/Paris]", "1.5"),
         ("2000-02-29", "2000-02-29"),
+        ("1970-01-01T00:00:02.5", "2.5"),
         (id, id),
     ];
     let others = [
