@@ -26,6 +26,7 @@ fn refund(number: u128, (stage, detail): (RefundStage, Option<RefundDetail>)) ->
         request: None,
         is_partial: false,
         unclaimed: None,
+        is_held: false,
         bookings: Vec::new(),
         series: None,
     }

@@ -162,6 +162,8 @@ impl OrderSpace {
                 self.finish_refund(context, (number, order), (*refund_id, false), result);
             }
             Task::Review { .. } => {
+                let mut order = order;
+                self.release_refunds(context, number, &mut order);
                 if let Some(TaskResult::Reviewed(reversals)) = result {
                     self.review(context, sales, (number, order), reversals);
                 }

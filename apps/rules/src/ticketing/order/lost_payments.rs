@@ -86,7 +86,8 @@ fn with_lost_refund(context: Context, mut order: Order, record: &ProviderRecord)
         |refund: &Refund| refund.since.0 >= restored_at && refund.payment_reference.is_none();
     let (mut rest, mut claimed) = (record.money?.minor, 0);
     for refund in &mut order.refunds {
-        if !is_new(refund) || refund.stage != RefundStage::UnderWay || refund.detail.is_some() {
+        let is_unsent = refund.detail.is_none() || refund.is_held;
+        if !is_new(refund) || refund.stage != RefundStage::UnderWay || !is_unsent {
             continue;
         }
         if refund.money.minor > rest {
@@ -95,7 +96,7 @@ fn with_lost_refund(context: Context, mut order: Order, record: &ProviderRecord)
             break;
         }
         rest -= refund.money.minor;
-        refund.stage = RefundStage::Sent;
+        (refund.stage, refund.detail, refund.is_held) = (RefundStage::Sent, None, false);
         refund.provider_reference = Some(lost_reference(refund_id));
     }
     let went_to_wallet = order

@@ -361,6 +361,9 @@ pub struct Refund {
     /// Of a refund that a restore had lost: the part that no repeated return or refund has been set off against yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unclaimed: Option<Money>,
+    /// Whether this refund to the wallet waits for the reconciliation after a restore.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_held: bool,
     /// The bookings of `settle_refund`, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bookings: Vec<RefundBooking>,

@@ -53,6 +53,7 @@ fn new_refund(
         request: None,
         is_partial: false,
         unclaimed: None,
+        is_held: false,
         bookings: Vec::new(),
         series: current_series(context),
     }
@@ -89,8 +90,11 @@ impl OrderSpace {
             // Wait for the outcome of the dispute, so that a chargeback and a refund do not return the same money.
             let waits = order.is_disputed() && detail.is_none();
             let detail = detail.or(waits.then_some(RefundDetail::Disputed));
-            let refund = new_refund(context, (money.with(minor), seats.clone()), detail);
-            if !waits {
+            let mut refund = new_refund(context, (money.with(minor), seats.clone()), detail);
+            if to_wallet && let Some(review) = review_after_restore(context, order) {
+                refund.is_held = true;
+                enqueue_job(context, order.event_id, review);
+            } else if !waits {
                 self.send_refund(context, order, &refund, None);
             }
             order.refunds.push(refund);
@@ -114,6 +118,20 @@ impl OrderSpace {
         };
         self.send_refund(context, order, &refund, None);
         order.refunds.push(refund);
+    }
+
+    /// Sends the [held](Refund::is_held) refunds. Call it when a review has ended.
+    pub(super) fn release_refunds(&mut self, context: Context, number: u32, order: &mut Order) {
+        let mut has_changed = false;
+        for index in 0..order.refunds.len() {
+            if std::mem::take(&mut order.refunds[index].is_held) {
+                has_changed = true;
+                self.send_refund(context, order, &order.refunds[index], None);
+            }
+        }
+        if has_changed {
+            self.store(context, number, order);
+        }
     }
 
     fn send_refund(
@@ -450,6 +468,21 @@ fn record_external_refund(
         provider_reference: Some(reference.to_owned()),
         ..new_refund(context, (order.total.with(minor), Vec::new()), Some(detail))
     });
+}
+
+/// The job that a refund to the wallet waits for, if the lost grid may have refunded the order at the provider.
+///
+/// An order's partition does not know whether the lost period is listed, but a review runs only afterwards.
+fn review_after_restore(context: Context, order: &Order) -> Option<Task> {
+    let restore = context.restore().filter(|restore| !restore.is_staging)?;
+    let reference = order.payment_reference.clone()?;
+    let may_be_repeat = context.feature_level() >= LEVEL_RECOVERY
+        && order.ordered_at.0 < restore.restored_at
+        && left_at_provider(order) > 0;
+    may_be_repeat.then_some(Task::Review {
+        payment_id: order.order_id.0,
+        reference,
+    })
 }
 
 /// The `provider_reference` of the refunds that stand for one that a restore has lost.

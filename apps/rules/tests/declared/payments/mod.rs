@@ -2,7 +2,7 @@
 
 mod erasure;
 mod rates;
-mod reconciliation;
+pub(crate) mod reconciliation;
 pub(crate) mod seat_payments;
 mod top_ups;
 mod wallets;

@@ -1,7 +1,9 @@
 //! After a restore, lost money is booked once, whether customers repeat their business before or after the listing.
 
+use crate::declared::accounts::logins::wait;
 use app_rules::Moment;
 use app_rules::domains::{self, Task, decode_task};
+use app_rules::payments::payment::{self, TaskResult};
 use app_rules::payments::reconciliation::{
     Command, Done, ItemState, Outgoing, ProviderRecord, RecordKind, Resolution,
 };
@@ -17,7 +19,7 @@ use crate::declared::ticketing::orders::{
 
 const LOST_ID: Uuid = Uuid::from_u128(77);
 
-fn restore(grid: &mut TestGrid, after_ms: u64) {
+pub(crate) fn restore(grid: &mut TestGrid, after_ms: u64) {
     let state_at = Timestamp::from_millis(grid.now);
     grid.now += after_ms;
     for state in &mut grid.partitions {
@@ -39,7 +41,7 @@ fn submit(grid: &mut TestGrid, command: Command) -> Done {
 }
 
 /// Submits a record twice, with a restart in between.
-fn book(
+pub(crate) fn book(
     grid: &mut TestGrid,
     kind: RecordKind,
     (entity, payment_id): (Uuid, Uuid),
@@ -62,7 +64,7 @@ fn book(
 }
 
 /// The sum that the open refund and payout jobs would send, or `None` if one is held.
-fn owed(grid: &mut TestGrid) -> Option<i64> {
+pub(crate) fn owed(grid: &mut TestGrid) -> Option<i64> {
     let jobs = grid
         .partitions
         .iter()
@@ -70,7 +72,8 @@ fn owed(grid: &mut TestGrid) -> Option<i64> {
     let jobs: Vec<_> = jobs.cloned().collect();
     let mut sum = 0;
     for job in jobs {
-        if let Some(Task::Order(task) | Task::Wallet(task)) = decode_task(&job.body)
+        if let Some(Task::Order(task) | Task::Wallet(task) | Task::Saleroom(task)) =
+            decode_task(&job.body)
             && let Some(outgoing) = Outgoing::of(job.entity, job.at.into(), &task)
         {
             let Done::Owed(money) = submit(grid, Command::Clear(Box::new(outgoing))) else {
@@ -171,5 +174,40 @@ fn a_lost_order_is_listed_once_for_its_webhook_and_its_charge() {
                 .open_count(),
             1
         );
+    }
+}
+
+#[test]
+fn a_return_to_the_wallet_waits_for_the_listing_and_gets_only_the_rest() {
+    for lost in [0, PRICE / 2, PRICE] {
+        let mut grid = grid_with_seats(2);
+        let order_id = buy(&mut grid, user(1), &[1, 2]).order_id;
+        let ticket_id = current_order(&mut grid, order_id).tickets[0].ticket_id;
+        restore(&mut grid, 1_000);
+        let command = ReturnTickets {
+            event_id: EVENT,
+            order_id,
+            tickets: Some(vec![ticket_id]),
+            to_wallet: true,
+        };
+        grid.submit(host(), command.into()).expect("returned");
+        wait(&mut grid, 1);
+        assert_eq!(grid.available(user(1), "EUR"), 0);
+        if lost > 0 {
+            let done = book(&mut grid, RecordKind::Refund, (EVENT.0, order_id.0), lost);
+            assert_eq!(done, Done::State(ItemState::Booked));
+        }
+        let partition = grid.layout.partition_of(EVENT.0);
+        let review = grid.state(partition).post().outbox().iter().find(|job| {
+            matches!(
+                decode_task(&job.body),
+                Some(Task::Order(payment::Task::Review { .. }))
+            )
+        });
+        let number = review.expect("a review").number;
+        grid.finish_job(partition, number, &TaskResult::Declined);
+        wait(&mut grid, 1);
+        assert_eq!(grid.available(user(1), "EUR"), PRICE - lost);
+        assert_eq!(current_order(&mut grid, order_id).refunded_minor(), PRICE);
     }
 }
