@@ -102,7 +102,7 @@ const BY_CODE = {
   stale_step: NOT_NOW,
   grace_time: NOT_NOW,
   wallet_not_empty: t("Your wallet is not empty. Spend or withdraw the balance first, or ask support to pay it out."),
-  obligations_open: t("You still have open bids, invoices or debts. Please settle them first."),
+  obligations_open: t("You still have open bids, or money to pay or to receive. Please settle that first."),
   price_changed: t("The price has changed. Please check the new total."),
   whole_table: t("This table can only be booked or returned as a whole. Please select all of its seats."),
   code_unknown: t("This promo code is not valid, or has expired."),

@@ -139,7 +139,7 @@ function savePayoutList(office, lines) {
   const head = [t("Consignor code"), t("Name"), t("Account holder"), t("IBAN or account number"), t("BIC or bank code"), t("Amount"), t("Currency"), t("Transfer reference"), t("Email address")];
   const rows = lines.map((line) => {
     const { bank, mail } = line.details;
-    const reference = `${title}, ${t("Statement {number}", { number: line.statements.at(-1) ?? "" })}`;
+    const reference = `${title}, ${t("Statement {number}", { number: line.statement_reference ?? line.statements.at(-1) ?? "" })}`;
     return [line.user ? "" : asText(line.code), sellerName(line), bank?.holder ?? "", asText(bank?.number), asText(bank?.bank_code), line.due.amount, line.due.currency, reference, mail ?? ""];
   });
   saveTable([head, ...rows], `${t("Payout list")} ${title}`);
@@ -185,8 +185,8 @@ export function sellerListing(office) {
     columns: () => [
       { name: t("Seller"), cell: (line) => [make("b", { dir: "auto" }, sellerName(line)), aside([line.user ? t("User account") : line.code, line.details.mail].filter(Boolean).join(" · "))] },
       { name: t("Commission"), cell: ({ details: { commission } }) => [commission ? commission.map(({ percent }) => percentText(percent)).join(" / ") || percentText("0") : t("As in the sale")] },
-      { name: t("Lots sold"), isNumber: true, cell: ({ sold, lots }) => [`${sold} / ${lots}`] },
-      { name: t("Hammer total"), isNumber: true, cell: ({ hammer }) => [money(hammer)] },
+      { name: t("Lots sold, paid or not"), isNumber: true, cell: ({ sold, lots }) => [`${sold} / ${lots}`] },
+      { name: t("Hammer total, paid or not"), isNumber: true, cell: ({ hammer }) => [money(hammer)] },
       { name: t("Awaiting payment"), isNumber: true, cell: ({ unpaid }) => [!isNothing(unpaid) && money(unpaid)] },
       {
         name: t("Statements"),

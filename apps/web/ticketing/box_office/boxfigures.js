@@ -56,7 +56,7 @@ function charts({ sections, groups, ways, sales, doors, settlement: { by_shops: 
   }
   const every = (/** @type {FiguresOverTime} */ { span_seconds: seconds }) => t("Per {time}", { time: exactly(seconds) });
   return [
-    spanChart(t("Sales over time"), [every(sales), t("Tickets"), t("Paid")], withoutGaps(sales), number),
+    spanChart(t("Own sales over time, before returns"), [every(sales), t("Tickets"), t("Paid")], withoutGaps(sales), number),
     barChart(t("By section"), [t("Section"), t("Tickets sold"), t("Available"), t("Revenue")], bySection, [
       { name: t("Tickets sold"), kind: "first" },
       { name: t("In baskets"), kind: "second" },

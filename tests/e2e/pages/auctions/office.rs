@@ -301,8 +301,13 @@ async fn pay_the_sellers(host: &mut Page) {
     host.until("globalThis.csv").await;
     let list = host.eval("globalThis.csv").await;
     let rows: Vec<&str> = text(&list).lines().skip(1).collect();
-    let first = r#""C1","'=Seller 1","'=Seller 1","'00123451","","220.00","EUR","Spring sale, Statement 1","""#;
-    assert_eq!((rows.len(), rows[0]), (5, first));
+    let first =
+        r#""C1","'=Seller 1","'=Seller 1","'00123451","","220.00","EUR","Spring sale, Statement "#;
+    assert_eq!(rows.len(), 5);
+    assert!(
+        rows[0].starts_with(first) && rows[0].contains("-S0001"),
+        "{list}"
+    );
 
     click(host, "#mark-paid").await;
     host.until("document.querySelector('.question')?.textContent.includes('€572.00')")

@@ -46,6 +46,10 @@ impl Sale {
         let page = (1..).zip(&self.consignors).skip(after as usize);
         let lines = page.take(ROWS_MAX as usize).map(|(number, account)| {
             let results = results.get(&number).copied().unwrap_or_default();
+            let latest = account
+                .statements
+                .last()
+                .and_then(|last| self.find_statement(*last).ok());
             ConsignorLine {
                 number,
                 code: account.code.clone(),
@@ -58,6 +62,7 @@ impl Sale {
                 unstated: account.unstated.len() as u32,
                 due: self.money(account.due()),
                 statements: account.statements.clone(),
+                statement_reference: latest.map(|stored| stored.statement.reference.clone()),
                 payouts: account.payouts.clone(),
             }
         });

@@ -189,6 +189,9 @@ pub struct ConsignorLine {
     pub due: Money,
     /// The numbers of the consignor's statements.
     pub statements: Vec<u32>,
+    /// The printed number of the latest statement, with its series.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statement_reference: Option<String>,
     /// The payouts so far.
     pub payouts: Vec<RecordedPayment>,
 }
