@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::accounts::OnlinePayment;
 use super::checks::{self, require};
 use super::deposits::DEPOSIT_NOTE;
 use super::invoices::{InvoiceRecipient, total_of};
+use super::lapses::Lapse;
 use super::messages::{
     CorrectInvoice, CorrectionKind, CreditInvoice, CreditReason, Exemption, InvoiceLine,
     InvoiceState, LotEvent, LotState, PaidWith, Rejection, SetExemption,
@@ -30,6 +32,10 @@ impl Sale {
         let paddle = self.stored_invoice(number).invoice.paddle;
         let stored = self.stored_invoice_mut(number);
         let forfeited = std::mem::take(&mut stored.prepayments.deposit);
+        let applied = OnlinePayment {
+            minor: forfeited,
+            charge: stored.prepayments.deposit_charge,
+        };
         stored.invoice.prepaid = None;
         self.forfeited += forfeited;
         self.book(context, (Account::Fees, -forfeited), DEPOSIT_NOTE);
@@ -38,9 +44,19 @@ impl Sale {
             true => forfeited,
             false => 0,
         };
-        self.bidder_mut(paddle).defaulted += total_of(&lines) - covered;
+        let unpaid = total_of(&lines) - covered;
+        self.bidder_mut(paddle).defaulted += unpaid;
         self.add_mark(context, paddle, MarkKind::Unpaid, number);
-        self.issue_credit_note(context, number, &lines, CreditReason::Unpaid);
+        let credit_note = self.issue_credit_note(context, number, &lines, CreditReason::Unpaid);
+        if context.feature_level() >= LEVEL_RECOVERY {
+            self.bidder_mut(paddle).lapses.push(Lapse {
+                invoice: number,
+                credit_note,
+                unpaid,
+                applied,
+                forfeited: None,
+            });
+        }
         for line in &lines {
             self.take_back(context, line, (LotState::Unpaid, LotEvent::Unpaid));
             self.offer_to_next(context, line.lot);

@@ -5,7 +5,7 @@
 
 use uuid::Uuid;
 
-use super::accounts::ChargeStage;
+use super::accounts::{ChargeStage, OnlinePayment};
 use super::checks::require;
 use super::messages::{DepositState, InvoiceState, PaidWith, Rejection};
 use super::notifications::check_queues;
@@ -213,7 +213,13 @@ impl Sale {
         self.forfeited += forfeit;
         self.book(context, (Account::Fees, -forfeit), DEPOSIT_NOTE);
         let bidder = self.bidder_mut(paddle);
-        bidder.charge = None;
+        let charge = bidder.charge.take();
+        if let Some(first) = bidder.lapses.first_mut().filter(|_| forfeit > 0) {
+            first.forfeited = Some(OnlinePayment {
+                minor: forfeit,
+                charge,
+            });
+        }
         bidder.deposit = match bidder.deposit {
             DepositState::Paying => DepositState::Failed,
             _ if forfeit > 0 => DepositState::Forfeited,

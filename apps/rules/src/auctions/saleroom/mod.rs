@@ -43,6 +43,7 @@ mod host;
 mod invariants;
 mod invoice_payments;
 mod invoices;
+mod lapses;
 mod live_bids;
 mod live_state;
 mod lost_payments;

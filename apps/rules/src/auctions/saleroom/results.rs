@@ -131,7 +131,8 @@ impl Sale {
         let is_repair = bidder.needs_new_deposit
             && bidder.defaulted == 0
             && self.credit_note_for(lead.paddle, number).is_some();
-        if self.stage == SaleStage::Open && !is_repair {
+        let undoes_lapse = self.lapse_with(lead.paddle, number).is_some();
+        if self.stage == SaleStage::Open && !is_repair && !undoes_lapse {
             self.check_typed_paddle(number, lead.paddle)?;
             self.check_limit(number, lead.paddle, lead.price)?;
         } else {
@@ -215,7 +216,11 @@ impl Sale {
         let paddle = to.paddle;
         let is_repair = context.feature_level() >= LEVEL_RECOVERY
             && self.credit_note_for(paddle, number).is_some();
-        let is_due = was_invoiced || is_repair || self.is_over();
+        let lapse = self.lapse_with(paddle, number);
+        if let Some(position) = lapse {
+            self.undo_lapse(context, paddle, position);
+        }
+        let is_due = was_invoiced || is_repair || lapse.is_some() || self.is_over();
         self.lot_mut(number).is_invoiced_early = is_due;
         if is_due {
             let invoice = self.issue_invoice(context, to, &[number], None);

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::accounts::{Charge, Consignor, StoredInvoice, StoredStatement};
+use super::lapses::Lapse;
 use super::live_state::{EarlierBid, LiveState, Ring};
 use super::messages::{
     Channel, Closing, Contact, Correction, DepositState, DrawnAmong, Exemption, Handover,
@@ -298,6 +299,8 @@ pub(super) struct Bidder {
     pub(super) kind: PaddleKind,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) needs_new_deposit: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) lapses: Vec<Lapse>,
 }
 
 impl Offer {
@@ -409,6 +412,7 @@ impl Bidder {
             deposit_for: None,
             kind: PaddleKind::User,
             needs_new_deposit: false,
+            lapses: Vec::new(),
         }
     }
 }

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 
 use app_rules::accounts::person::{ForgetPerson, MailKind};
+use app_rules::payments::reconciliation::{Done, ItemState, RecordKind};
 use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::clerked_twice::{list, pick};
 use super::live::live_sale;
-use super::recorded_payments::{refund, wait_four_weeks};
-use super::room::{DAY_MS, HOST, MANAGER, Room, SELLER, billing, cents, is_full_run};
+use super::recorded_payments::{refund, sale_with_invoice, wait_four_weeks};
+use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, billing, cents, is_full_run};
 use super::sellers::obligations;
+use crate::declared::payments::reconciliation;
 use crate::declared::stored::Dice;
 use crate::declared::test_grid::{money, user};
 
@@ -112,6 +114,61 @@ fn a_deposit_either_secures_bids_or_pays_an_invoice() {
     room.run(HOST, "SellLot", resale(9_000));
     room.register(1, "wallet");
     room.run(1, "Bid", bid);
+}
+
+#[test]
+fn a_resale_after_a_lapse_returns_the_deposit_once_and_removes_the_mark() {
+    for is_applied in [false, true] {
+        let mut room = sale_with_invoice(&json!({}), 2);
+        let clean = room.reputation(1);
+        if is_applied {
+            room.run(1, "UseDeposit", json!({"number": 1}));
+        }
+        wait_four_weeks(&mut room);
+        assert_eq!(room.ledger_sum(Account::Fees), 5_000);
+        assert_ne!(room.reputation(1), clean);
+        for lot in [1, 2] {
+            room.run(
+                HOST,
+                "SellLot",
+                json!({"lot": lot, "paddle": 1, "price": money(10_000)}),
+            );
+            assert_eq!(
+                (room.balance(1), room.ledger_sum(Account::Fees)),
+                (50_000, 0)
+            );
+        }
+        assert_eq!(room.reputation(1), clean);
+        assert_eq!(room.deposit(1), "returned");
+        room.check_settled();
+    }
+}
+
+#[test]
+fn a_lost_charge_pays_its_invoice_and_a_lost_refund_is_not_sent_again() {
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
+    room.run(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
+    let payment = (SALE, room.provider_jobs()[0].1.payment_id());
+    reconciliation::restore(&mut room.grid, 1_000);
+    for (kind, minor, state) in [
+        (RecordKind::Charge, 100, ItemState::UnknownPayment),
+        (RecordKind::Charge, 12_975, ItemState::Booked),
+        (RecordKind::Refund, 12_975, ItemState::AwaitsRepeat),
+    ] {
+        assert_eq!(
+            reconciliation::book(&mut room.grid, kind, payment, minor),
+            Done::State(state)
+        );
+    }
+    room.deliver_all();
+    assert_eq!(room.invoice(1)["invoice"]["state"], "paid");
+    room.run(MANAGER, "Credit", json!({"number": 1}));
+    assert!(
+        room.provider_jobs()
+            .iter()
+            .any(|(_, task)| json!(task).get("Refund").is_some())
+    );
+    assert_eq!(reconciliation::owed(&mut room.grid), Some(0));
 }
 
 /// The sums of recorded money, by staff member and method.
