@@ -27,6 +27,11 @@ pub trait UnitKind: Debug + Send + Sync {
 
     /// The kind of the outbox job with this body.
     fn job_kind(&self, body: &[u8]) -> JobKind;
+
+    /// The money that such a job would send, as in "refunds 20.00 EUR".
+    fn job_effect(&self, _body: &[u8]) -> Option<String> {
+        None
+    }
 }
 
 impl dyn UnitKind {

@@ -1,8 +1,10 @@
 //! Reads the tickets, bids and money that a destructive call affects, for the question on a terminal.
 
 use anyhow::Context as _;
+use app_rules::ticketing::order::OrderTicket;
 use cli_platform::application::Task;
 use cli_shared::api::{Api, escape};
+use serde::Deserialize as _;
 use serde_json::Value;
 
 /// Completes the sentence "This …". `call` is a standard name.
@@ -25,6 +27,12 @@ pub(crate) fn preview<'a>(api: &'a Api, call: &'a str, request: &'a Value) -> Ta
                 "erases your own personal data".to_owned()
             }
             "forget_person" => user(&get(format!("/v1/person/data?user={}", id("user")?)).await?),
+            "return_tickets" => {
+                let (event_id, order_id) = (id("event_id")?, id("order_id")?);
+                let found =
+                    get(format!("/v1/shows/orders?event_id={event_id}&q={order_id}")).await?;
+                returned(&found, request).unwrap_or_else(|| refund(request))
+            }
             _ => refund(request),
         })
     })
@@ -90,6 +98,25 @@ fn user(data: &Value) -> String {
     )
 }
 
+/// `None` if the search has found none of the tickets, as for an outside shop's.
+fn returned(found: &Value, request: &Value) -> Option<String> {
+    let order = items(&found["orders"])
+        .iter()
+        .find(|order| order["order_id"] == request["order_id"])?;
+    let named = items(&request["tickets"]);
+    let amounts: Vec<_> = items(&order["tickets"])
+        .iter()
+        .filter(|ticket| named.is_empty() || named.contains(&ticket["ticket_id"]))
+        .map(|ticket| Some(OrderTicket::deserialize(ticket).ok()?.refundable()))
+        .collect::<Option<Vec<_>>>()?;
+    let mut total = *amounts.first()?;
+    total.minor = amounts.iter().map(|amount| amount.minor).sum();
+    Some(format!(
+        "cancels {} tickets, and refunds up to {total}",
+        amounts.len()
+    ))
+}
+
 fn refund(request: &Value) -> String {
     match items(&request["tickets"]).len() {
         _ if request["money"].is_object() => format!("refunds {}", money(&request["money"])),
@@ -110,7 +137,14 @@ mod tests {
         let figures =
             json!({"sections": [{"sold": 1}, {"sold": 2}], "settlement": {"paid": euros}});
         let overview = json!({"orders": [{}, {"tickets": [{}, {}, {}]}], "wallets": [{"balance": {"available": euros}}]});
-        for text in [event(&figures), user(&json!({"overview": overview}))] {
+        let ticket = json!({"ticket_id": uuid::Uuid::nil(), "seat": "A-1-1", "price": {"amount": "30.00", "currency": "EUR"}});
+        let found = json!({"orders": [{"order_id": "a", "tickets": [ticket, ticket, ticket]}]});
+        let of_return = returned(&found, &json!({"order_id": "a"})).expect("found");
+        for text in [
+            of_return,
+            event(&figures),
+            user(&json!({"overview": overview})),
+        ] {
             assert!(
                 text.contains(" 3 tickets") && text.contains("90.00 EUR"),
                 "{text}"

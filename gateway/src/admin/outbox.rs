@@ -49,6 +49,9 @@ pub(crate) struct OpenJob {
     /// Whether the job waits for an operator's release, because this grid is a copy of the one that created it.
     is_held: bool,
     kind: JobKind,
+    /// The money that the job would move, in words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    effect: Option<String>,
     /// The number of attempts since this node became the partition's leader.
     tries: u32,
     /// The error of the last failed attempt.
@@ -169,6 +172,7 @@ fn jobs_where(
                 given_up: job.given_up.clone(),
                 is_held,
                 kind: shared.kind.job_kind(&job.body),
+                effect: shared.kind.job_effect(&job.body),
                 tries: progress.tries,
                 last_error: progress.last_error.or_else(|| job.given_up.clone()),
                 next_try_at: next_at,

@@ -9,7 +9,8 @@ use processing_unit::{AnyChange, UnitKind, change_at};
 use super::Unit;
 use crate::common::named::Named;
 use crate::domain::message::{ChangeEvent, JobKind};
-use crate::messages::{Change, DomainChange, job_kind};
+use crate::messages::{Change, DomainChange, Task, decode_task, job_kind};
+use crate::payments::payment;
 use crate::units::{self, UnitsSpace};
 
 /// The [`UnitKind`] of a grid with the applications.
@@ -32,6 +33,19 @@ impl UnitKind for WithApps {
 
     fn job_kind(&self, body: &[u8]) -> JobKind {
         job_kind(body)
+    }
+
+    fn job_effect(&self, body: &[u8]) -> Option<String> {
+        let Some(Task::Order(task) | Task::Wallet(task) | Task::Saleroom(task)) = decode_task(body)
+        else {
+            return None;
+        };
+        match task {
+            payment::Task::Refund { money, .. } => Some(format!("refunds {money}")),
+            payment::Task::PayOut { money, .. } => Some(format!("pays out {money}")),
+            payment::Task::Open { money, .. } => Some(format!("asks for {money}")),
+            _ => None,
+        }
     }
 }
 

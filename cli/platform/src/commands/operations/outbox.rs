@@ -99,6 +99,8 @@ struct Job {
     last_error: Option<String>,
     #[serde(default)]
     next_try_at: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    effect: Option<String>,
 }
 
 pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Result<()> {
@@ -286,8 +288,12 @@ async fn drop_effect(api: &Api, id: &str) -> anyhow::Result<String> {
     let job = jobs.find(|job| format!("{}:{}", job.partition, job.number) == id);
     let job = job.ok_or_else(|| anyhow::anyhow!("job {id} is not listed"))?;
     let kind = job.kind.as_deref().unwrap_or("outbox");
+    let effect = job
+        .effect
+        .map(|effect| format!(", which {effect}"))
+        .unwrap_or_default();
     Ok(format!(
-        "drops the {kind} job that {} opened at {}",
+        "drops the {kind} job that {} opened at {}{effect}",
         job.entity, job.opened_at
     ))
 }
