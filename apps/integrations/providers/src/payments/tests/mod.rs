@@ -3,6 +3,7 @@
 
 mod holds;
 mod plain;
+mod records;
 mod stripe;
 mod yookassa;
 

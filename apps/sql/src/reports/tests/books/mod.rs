@@ -174,6 +174,10 @@ async fn differences(
     differences
 }
 
+fn is_full_run() -> bool {
+    std::env::var("TEST_FULL").is_ok_and(|value| value == "1")
+}
+
 async fn play(connection: &mut PgConnection, seed: u64, coverage: &mut Coverage) {
     connection.execute(EMPTY).await.expect("emptied");
     let mut place = open(connection, 1).await.expect("the only writer");
@@ -189,8 +193,9 @@ async fn play(connection: &mut PgConnection, seed: u64, coverage: &mut Coverage)
                 .expect("set");
             for step in 0..STEPS_PER_HALF_DAY {
                 business.step(&mut grid);
-                // Every fourth seed counts the tills after each step. The others test large transactions.
-                if !seed.is_multiple_of(4) || grid.log.is_empty() {
+                // A round through SQL is slow, so the short form makes one per step only on one morning.
+                let is_sampled = (seed, day, offset_hours) == (0, DAYS[0], 0);
+                if !(is_sampled || is_full_run()) || grid.log.is_empty() {
                     continue;
                 }
                 let entries = std::mem::take(&mut grid.log);
@@ -269,8 +274,7 @@ async fn every_report_of_money_sales_and_conversion_equals_the_books_of_random_b
         )
         .await;
     }
-    let is_full = std::env::var("TEST_FULL").is_ok_and(|value| value == "1");
-    for seed in 0..if is_full { 40 } else { 4 } {
+    for seed in 0..if is_full_run() { 40 } else { 4 } {
         play(&mut connection, seed, &mut coverage).await;
         check_tax_without_history(&mut connection).await;
     }
