@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::operations::metrics::Scrape;
+use crate::pump::authors::await_act;
 use crate::storage::restores::{restore, server, verify};
 use crate::support::{Client, Grid, grid as run_grid, person, text, wait_for};
 
@@ -187,6 +188,8 @@ async fn a_skipped_command_and_deadline_stay_skipped_in_replicas_restores_and_th
         std::fs::read_to_string(path(&format!("first/node-{node}/audit.log"))).unwrap_or_default()
     };
     assert!((1..=3).any(|node| log_of(node).contains(&format!("/entries/{}/skip", skip[4]))));
+    let act = format!("_% skip_log_entry {}:{} ok", skip[2], skip[4]);
+    await_act(&database.url, &act).await;
 
     let state = |grid: &Grid| {
         (

@@ -4,11 +4,32 @@ use std::path::Path;
 
 use reqwest::Method;
 use serde_json::json;
-use test_support::modules::PARKING_1;
+use sqlx::{Connection, PgConnection};
+use test_support::modules::{PARKING_1, PARKING_2};
 
 use super::audit::database;
 use crate::support::{Grid, person, text, wait_for};
 use crate::units::deploy;
+
+const COUNT: &str = "SELECT count(*) FROM report_destructive_acts
+    WHERE outcome <> 'unknown' AND concat_ws(' ', coalesce(operator_name, user_id), act, target, outcome) LIKE $1";
+
+async fn await_row(sql: &mut PgConnection, row: &str) {
+    wait_for(row, async || {
+        let query = sqlx::query_scalar(COUNT).bind(row);
+        let found: i64 = query.fetch_one(&mut *sql).await.ok()?;
+        (found > 0).then_some(())
+    })
+    .await;
+}
+
+/// Waits for an act that matches a `LIKE` pattern of `author act target outcome`.
+pub(crate) async fn await_act(database_url: &str, row: &str) {
+    let mut sql = PgConnection::connect(database_url)
+        .await
+        .expect("a connection");
+    await_row(&mut sql, row).await;
+}
 
 /// Returns the expected rows, as `LIKE` patterns of `author act target outcome`.
 async fn act_as_users(grid: &Grid) -> Vec<String> {
@@ -68,7 +89,9 @@ async fn act_as_operator(grid: &Grid, token_file: &Path) -> Vec<String> {
     let added = grid.run(&["operator", "add", "fred"]).done();
     let token = text(&added["token"]);
     std::fs::write(token_file, token).expect("written");
-    deploy(grid, PARKING_1, &["--webhook=full="]);
+    let option = format!("--admin-token-file={}", token_file.display());
+    deploy(grid, PARKING_2, &["--webhook=full="]);
+    deploy(grid, PARKING_1, &["--force", &option]);
     let garage = r#"{"name": "A", "spaces": 3, "hold_seconds": 600}"#;
     grid.run(&["call", "parking/garage/a", "open", "--with", garage])
         .done();
@@ -83,6 +106,10 @@ async fn act_as_operator(grid: &Grid, token_file: &Path) -> Vec<String> {
         ("units/parking/failed/discard", json!({"tasks": []})),
         ("units/parking/entities/repair", repair),
         (
+            "units/parking/entities/repair",
+            json!({"entity": "garage/a", "row": "holds/1", "value": "{}", "force": true}),
+        ),
+        (
             "units/parking/entities/delete",
             json!({"entity": "garage/a", "row": "holds/1"}),
         ),
@@ -93,12 +120,13 @@ async fn act_as_operator(grid: &Grid, token_file: &Path) -> Vec<String> {
     ] {
         post_as(grid, token, path, &body).await;
     }
-    let option = format!("--admin-token-file={}", token_file.display());
     for line in [
         "unit remove parking --yes",
         "space create notes",
         "space put notes a 1",
         "space delete notes a",
+        "space alter notes --read auditor,clerk --force",
+        "space alter notes --read auditor --force",
         "space drop notes --yes",
     ] {
         let arguments = std::iter::once(option.as_str()).chain(line.split(' '));
@@ -110,6 +138,9 @@ async fn act_as_operator(grid: &Grid, token_file: &Path) -> Vec<String> {
         "discard_suspended_work %",
         "discard_failed_tasks parking ok",
         "repair_entity parking/garage/a %",
+        "repair_row parking/garage/a/holds/1 %",
+        "force_unit_change parking ok",
+        "force_space_change notes ok",
         "delete_row parking/garage/a/holds/1 %",
         "delete_entity parking/garage/a ok",
         "remove_unit parking ok",
@@ -144,17 +175,10 @@ async fn each_destructive_act_has_its_author_in_sql() {
     }
     expected.extend(act_as_operator(&grid, &folder.path().join("fred")).await);
     let mut sql = database(&data).await;
-    let count = "SELECT count(*) FROM report_destructive_acts
-        WHERE outcome <> 'unknown' AND concat_ws(' ', coalesce(operator_name, user_id), act, target, outcome) LIKE $1";
     for row in &expected {
-        wait_for(row, async || {
-            let query = sqlx::query_scalar(count).bind(row.as_str());
-            let found: i64 = query.fetch_one(&mut sql).await.ok()?;
-            (found > 0).then_some(())
-        })
-        .await;
+        await_row(&mut sql, row).await;
     }
-    let drops = sqlx::query_scalar(count).bind("% drop_outbox_job %");
+    let drops = sqlx::query_scalar(COUNT).bind("% drop_outbox_job %");
     let drops: i64 = drops.fetch_one(&mut sql).await.expect("a count");
     assert_eq!(drops, 1, "retrying a job destroys nothing");
     drop(sql);

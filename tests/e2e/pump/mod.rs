@@ -1,7 +1,7 @@
 //! The data pump, and the commands that read the database: audit and replay.
 
 pub(crate) mod audit;
-mod authors;
+pub(crate) mod authors;
 pub(crate) mod commands;
 pub(crate) mod disputes;
 pub(crate) mod faults;

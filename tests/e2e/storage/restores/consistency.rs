@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use test_support::modules::COUNTER;
 
 use super::{buy, pay_in, restore, seats_sold, server, verify};
+use crate::pump::authors::await_act;
 use crate::support::{Grid, person, text, wait_for};
 use crate::units::deploy;
 
@@ -109,6 +110,7 @@ async fn half_applied_transfers_are_left_out_or_listed() {
     let trail = grid.run(&["audit", "verify"]).done();
     let left_out = &trail["partitions"][ahead.0 as usize]["left_out_facts"];
     assert!(left_out.as_u64() > Some(0), "{trail}");
+    await_act(&database.url, "spacegrid leave_out_changes % ok").await;
     grid.stop().await;
 
     // Replays across the entries that were left out, and compares the state hashes.
