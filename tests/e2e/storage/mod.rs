@@ -9,6 +9,6 @@ pub(crate) mod every_command;
 mod memory;
 pub(crate) mod restored_grid;
 pub(crate) mod restores;
-mod s3_server;
+pub(crate) mod s3_server;
 mod scheduled_backups;
 pub(crate) mod snapshots;

@@ -21,8 +21,9 @@ use crate::free_ports::free_ports;
 use crate::support::nodes::free_address;
 use crate::support::wait_for;
 
-pub(super) const ACCESS_KEY: &str = "AKIAGRID";
-pub(super) const SECRET_KEY: &str = "secret-of-the-store";
+pub(crate) const ACCESS_KEY: &str = "AKIAGRID";
+pub(crate) const SECOND_ACCESS_KEY: &str = "AKIASECOND";
+pub(crate) const SECRET_KEY: &str = "secret-of-the-store";
 /// Each has an HTTP port and a gRPC port.
 const SERVERS: [&str; 4] = ["master", "volume", "filer", "s3"];
 const OPTIONS: &str = "server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none -s3 -s3.port.iceberg=0 \
@@ -30,22 +31,24 @@ const OPTIONS: &str = "server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.te
 const SIGNATURE_LIFE: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
-pub(super) struct Faults {
+pub(crate) struct Faults {
     /// The next upload of a second part never ends. The proxy clears this when it holds one.
     pub(super) hangs: AtomicBool,
     /// Uploads lose their last byte, and the checksum by which the store would notice.
     pub(super) truncates: AtomicBool,
+    /// Only [`SECOND_ACCESS_KEY`] is accepted.
+    pub(crate) rejects_first_key: AtomicBool,
 }
 
-pub(super) struct S3Server {
+pub(crate) struct S3Server {
     child: Child,
     ports: Vec<u16>,
     bucket: Bucket,
     credentials: Credentials,
     proxy: Option<JoinHandle<()>>,
     /// The proxy's address.
-    pub(super) address: SocketAddr,
-    pub(super) faults: Arc<Faults>,
+    pub(crate) address: SocketAddr,
+    pub(crate) faults: Arc<Faults>,
 }
 
 async fn forward(
@@ -61,6 +64,9 @@ async fn forward(
         return (StatusCode::BAD_REQUEST, HeaderMap::new(), Bytes::new());
     }
     let url = format!("http://127.0.0.1:{port}{}", head.uri);
+    if url.contains(ACCESS_KEY) && faults.rejects_first_key.load(Ordering::SeqCst) {
+        return (StatusCode::FORBIDDEN, HeaderMap::new(), Bytes::new());
+    }
     if url.contains("partNumber=2") && faults.hangs.swap(false, Ordering::SeqCst) {
         std::future::pending::<()>().await;
     }
@@ -80,9 +86,10 @@ async fn forward(
 }
 
 impl S3Server {
-    pub(super) async fn start(directory: &Path) -> Self {
+    pub(crate) async fn start(directory: &Path) -> Self {
         std::fs::create_dir(directory).expect("a directory");
-        let keys = json!([{"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}]);
+        let keys = [ACCESS_KEY, SECOND_ACCESS_KEY]
+            .map(|key| json!({"accessKey": key, "secretKey": SECRET_KEY}));
         let config = json!({"identities": [{"name": "grid", "credentials": keys, "actions": ["Admin", "Read", "Write", "List"]}]});
         std::fs::write(directory.join("s3.json"), config.to_string()).expect("written");
         let ports = free_ports(2 * SERVERS.len()).expect("free ports");

@@ -1,7 +1,7 @@
 //! Scaling a running grid up and down, and losing most of its nodes.
 
 mod autoscaler;
-mod control_plane;
+pub(crate) mod control_plane;
 mod fleet;
 mod interest;
 mod kubernetes;

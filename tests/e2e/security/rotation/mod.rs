@@ -1,5 +1,7 @@
 //! Rotates the secrets of the table in `docs/operating/secrets.md`.
 
+mod backups;
+mod certificates;
 mod services;
 mod site;
 
@@ -8,6 +10,7 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use credentials::testing::totp_code;
 use nix::sys::signal::Signal;
 use ring::hmac;
 use serde_json::json;
@@ -15,11 +18,14 @@ use sqlx::{Connection, PgConnection};
 
 use crate::storage::restores::server;
 use crate::support::nodes::{ADMIN_TOKEN, NODES, Nodes};
-use crate::support::{text, wait_for};
+use crate::support::{is_on_path, text, wait_for};
+use backups::Backups;
 use site::{NEW, OLD, Site, key, token};
 
 /// The rows that are rotated without a restart, and their files. The test fails for a file that it cannot check.
-const RELOADED: [(&str, &str); 7] = [
+const RELOADED: [(&str, &str); 9] = [
+    ("services.*.headers_file", "pay.headers"),
+    ("tracing.otlp_headers_file", "otlp.headers"),
     ("export.token_file", "nats"),
     ("payments.stripe.secret_key_file", "stripe"),
     ("payments.stripe.webhook_secret_file", "webhook"),
@@ -28,85 +34,53 @@ const RELOADED: [(&str, &str); 7] = [
     ("gateway.identity.login_secret_file", "login"),
     ("gateway.metrics_token_file", "metrics"),
 ];
-/// The other rows that are rotated under load.
-const OWN_STEPS: [&str; 5] = [
+/// The other rows.
+const OWN_STEPS: [&str; 14] = [
     "--database-url-file",
     "ticket.key",
     "identity.key",
     "audit.key",
     "admin.token",
+    "gateway.passes.apple.key_file",
+    "gateway.passes.google.account_file",
+    "backup.credentials_file",
+    "backup.recipients",
+    "gateway.tls.key_file",
+    "node.tls_key_file",
+    "video.tls_key_file",
+    "grid operator add",
+    "grid scale",
 ];
-/// The rows that are rotated without load, by the test that has their service.
-const ELSEWHERE: &[(&str, &str, &str)] = &[
-    (
-        "gateway.passes.apple.key_file",
-        "apps/integrations/tickets/src/apple.rs",
-        "a_pass_has_a_signature_that_others_can_check",
-    ),
-    (
-        "gateway.passes.google.account_file",
-        "apps/integrations/tickets/src/google.rs",
-        "google_gets_the_ticket_signed_by_the_operators_account",
-    ),
-    (
-        "services.*.headers_file",
-        "tests/e2e/units/services.rs",
-        "a_request_gets_its_late_answer_once_the_secret_is_corrected",
-    ),
-    (
-        "backup.credentials_file",
-        "cli/platform/src/recovery/offsite/credentials.rs",
-        "a_session_is_renewed_with_the_current_token_and_outlasts_a_failed_renewal",
-    ),
-    (
-        "tracing.otlp_headers_file",
-        "cli/platform/src/telemetry/otlp/tests.rs",
-        "the_job_reports_a_refused_key_and_rejected_spans_until_they_are_repaired",
-    ),
-    (
-        "gateway.tls.key_file",
-        "tests/e2e/security/tls.rs",
-        "clients_are_served_over_tls_and_a_new_certificate_is_reloaded",
-    ),
-    (
-        "node.tls_key_file",
-        "grid/src/transport/tests/tls.rs",
-        "changed_certificates_are_used_without_a_restart",
-    ),
-    (
-        "grid operator add",
-        "tests/e2e/security/operators.rs",
-        "tokens_outlive_the_quorum_and_a_restart_until_they_are_revoked",
-    ),
-    (
-        "grid scale",
-        "tests/e2e/cluster/scaling/kubernetes.rs",
-        "the_driver_resizes_a_statefulset_and_never_stops_a_member",
-    ),
-];
-/// The rows whose secret no node or gateway reads. No test rotates these.
-const OUTSIDE_THE_GRID: [&str; 2] = ["backup.recipients", "video.tls_key_file"];
+const ANN: &str = "ann@example.com";
+const PASSWORD: &str = "three tired otters";
+const FEATURES: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../testing/modules/features-1.wasm"
+);
 
 #[test]
 fn every_row_of_the_table_of_secrets_is_accounted_for() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let read = |path: &str| std::fs::read_to_string(root.join(path)).expect(path);
-    let page = read("docs/operating/secrets.md");
+    let page = std::fs::read_to_string(root.join("docs/operating/secrets.md")).expect("a page");
     let rows = page.lines().filter(|line| line.starts_with('|')).skip(2);
     let listed: BTreeSet<&str> = rows.map(|row| row.split('`').nth(1).expect(row)).collect();
     let mut known = BTreeSet::from(OWN_STEPS);
     known.extend(RELOADED.map(|(row, _)| row));
-    known.extend(OUTSIDE_THE_GRID);
-    for &(row, file, test) in ELSEWHERE {
-        assert!(read(file).contains(&format!("fn {test}(")), "{row}");
-        known.insert(row);
-    }
     assert_eq!(listed, known);
 }
 
 /// 64 hexadecimal digits, which every service accepts.
 fn secret(file: &str, generation: u8) -> String {
     blake3::keyed_hash(&[generation; 32], file.as_bytes()).to_string()
+}
+
+fn write_secret(site: &Site, file: &str, generation: u8) {
+    let name = if file.contains("headers") {
+        "Authorization: "
+    } else {
+        ""
+    };
+    site.write(file, &format!("{name}{}", secret(file, generation)));
 }
 
 async fn webhook_status(site: &Site, secret: &str) -> u16 {
@@ -128,14 +102,76 @@ async fn webhook_status(site: &Site, secret: &str) -> u16 {
     request.send().await.expect("a response").status().as_u16()
 }
 
+async fn call_service(site: &Site) {
+    let pay = format!("POST /v1/units/features/order/{}/pay", site.next_number());
+    site.done(
+        &pay,
+        &token(OLD, 1),
+        json!({"amount": 5, "timeout_ms": 30_000}),
+    )
+    .await;
+}
+
+async fn rotate_operator_token(site: &Site) {
+    let old = site.run(&["operator", "add", "old"]).await.done();
+    let new = site.run(&["operator", "add", "new"]).await.done();
+    site.run(&["operator", "revoke", "old"]).await.done();
+    for (operator, status) in [(new, 200), (old, 401)] {
+        wait_for("a node knows the operators", async || {
+            (site
+                .status("GET /admin/v1/routes", text(&operator["token"]))
+                .await
+                == status)
+                .then_some(())
+        })
+        .await;
+    }
+}
+
+/// Uses the login code that the rotation of the mail password has sent. Returns the app's key.
+async fn enrol_second_factor(site: &Site) -> String {
+    let code = site.services.login_code().await;
+    let login = json!({"who": ANN, "code": code, "new_password": PASSWORD});
+    let login = site.done("POST /v1/accounts/login", "", login).await;
+    let ann = text(&login["access_token"]);
+    let app = site
+        .done("POST /v1/account/totp/start", ann, json!({}))
+        .await;
+    let code = totp_code(text(&app["key"]), jsonwebtoken::get_current_timestamp(), 0);
+    let confirm = json!({"enrolment": app["enrolment"], "code": code});
+    site.done("POST /v1/account/totp/confirm", ann, confirm)
+        .await;
+    text(&app["key"]).to_owned()
+}
+
+async fn log_in_with_second_factor(site: &Site, app_key: &str) {
+    let route = "POST /v1/accounts/login";
+    let mut login = json!({"who": ANN, "password": PASSWORD});
+    let (_, refused) = site
+        .send_with_key(route, "", &login, site.next_number())
+        .await;
+    assert!(
+        refused.to_string().contains("second_factor_needed"),
+        "{refused}"
+    );
+    // The enrolment may have used the present code.
+    login["second_factor"] = totp_code(app_key, jsonwebtoken::get_current_timestamp(), 1).into();
+    site.done(route, "", login).await;
+}
+
 /// Replaces a credential, and makes the grid use the new one.
 async fn rotate_credential(site: &Site, file: &str) {
     let (old, new) = (secret(file, OLD), secret(file, NEW));
-    site.write(file, &new);
+    write_secret(site, file, NEW);
+    site.services.revoke(&old);
     let user = token(OLD, site.next_number() as u128);
     let top_up = |currency: &str| json!({"money": {"amount": "500.00", "currency": currency}});
     let shown = match file {
-        "nats" => new,
+        "nats" | "otlp.headers" => new,
+        "pay.headers" => {
+            call_service(site).await;
+            new
+        }
         "stripe" => {
             site.done("POST /v1/wallets/top-up", &user, top_up("EUR"))
                 .await;
@@ -147,12 +183,8 @@ async fn rotate_credential(site: &Site, file: &str) {
             STANDARD.encode(format!("1:{new}"))
         }
         "mail" => {
-            site.done(
-                "POST /v1/accounts/code",
-                "",
-                json!({"who": "ann@example.com"}),
-            )
-            .await;
+            site.done("POST /v1/accounts/code", "", json!({"who": ANN}))
+                .await;
             STANDARD.encode(format!("\0grid\0{new}"))
         }
         "login" => {
@@ -225,6 +257,10 @@ async fn rotate_own_keys(site: &Site, nodes: &mut Nodes, event_id: &str) {
         .done(&confirm, &old, json!({"payment_reference": "p"}))
         .await;
 
+    let passes = certificates::rotate_passes(site, text(&sold["tickets"][0]["ticket_id"]));
+    site.under_load(&holds, OLD, Box::pin(passes)).await;
+    let app_key = enrol_second_factor(site).await;
+
     site.write("audit.key", &key(NEW));
     site.write("admin.token", &key(NEW));
     for (old, new) in [("", "accepted"), ("accepted", "")] {
@@ -244,10 +280,19 @@ async fn rotate_own_keys(site: &Site, nodes: &mut Nodes, event_id: &str) {
     assert_eq!(site.status("GET /admin/v1/routes", &key(NEW)).await, 200);
     let scan = json!({"event_id": event_id, "code": sold["tickets"][0]["code"]});
     site.done("POST /v1/tickets/check-in", &new, scan).await;
+    log_in_with_second_factor(site, &app_key).await;
+    let backup = Box::pin(backups::only_the_new_key_opens_a_new_backup(site));
+    site.under_load(&holds, NEW, backup).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn secrets_rotate_under_load_and_only_withdrawn_credentials_fail() {
+    if !is_on_path("weed") {
+        test_support::skip!(
+            "rotation, because SeaweedFS's weed is not on the PATH: ./test --all installs it"
+        );
+        return;
+    }
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(database) = server(folder.path()).await else {
         return;
@@ -272,9 +317,16 @@ async fn secrets_rotate_under_load_and_only_withdrawn_credentials_fail() {
     site.write("identity.key", &key(OLD));
     site.write("audit.key", &key(OLD));
     for (_, file) in RELOADED {
-        site.write(file, &secret(file, OLD));
+        write_secret(&site, file, OLD);
     }
-    let mut nodes = site.start_nodes().await;
+    certificates::prepare(&site);
+    let backups = Backups::start(&site).await;
+    let section = backups.section(&site);
+    let mut nodes = site.start_nodes(&section).await;
+    let service = format!("--service=payments=http://{}/charges", site.services.http);
+    site.run(&["unit", "deploy", FEATURES, &service])
+        .await
+        .done();
     let starts_at = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(1);
     let event = json!({
         "name": "Concert", "artist": "Band", "venue": "Hall", "currency": "EUR", "max_seats_per_buyer": 8,
@@ -284,10 +336,21 @@ async fn secrets_rotate_under_load_and_only_withdrawn_credentials_fail() {
     let event = site.done("POST /v1/events", &token(OLD, 1), event).await;
     let event_id = text(&event["event_id"]);
     let reload = Box::pin(async {
+        // These two files may not be read before their first use.
+        call_service(&site).await;
+        for file in ["pay.headers", "otlp.headers"] {
+            site.services.await_credential(&secret(file, OLD)).await;
+        }
         for (_, file) in RELOADED {
             rotate_credential(&site, file).await;
         }
         rotate_database_password(&site, &mut sql, &database.url).await;
+        rotate_operator_token(&site).await;
+        certificates::rotate_nodes(&site);
+        certificates::rotate_gateways(&site).await;
+        certificates::rotate_kubernetes_token(&site).await;
+        certificates::rotate_video(&site).await;
+        backups.rotate(&site).await;
     });
     site.under_load(&format!("/v1/events/{event_id}/holds"), OLD, reload)
         .await;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::services::Services;
 use crate::support::nodes::{NODES, Nodes};
-use crate::support::{person, text, wait_for};
+use crate::support::{Outcome, grid, person, text, wait_for};
 
 /// The byte that the old keys consist of. `Nodes` writes such a ticket key.
 pub(super) const OLD: u8 = 7;
@@ -56,7 +56,43 @@ impl Site {
         private_file::replace(&self.folder.join(name), content.as_bytes()).expect("written");
     }
 
-    pub(super) async fn start_nodes(&mut self) -> Nodes {
+    pub(super) fn path(&self, name: &str) -> String {
+        self.folder.join(name).display().to_string()
+    }
+
+    pub(super) fn read(&self, name: &str) -> String {
+        std::fs::read_to_string(self.path(name)).expect(name)
+    }
+
+    /// The options that point a command to this grid.
+    pub(super) fn options(&self) -> Vec<String> {
+        vec![
+            format!("--url={}", self.urls.join(",")),
+            format!("--data-dir={}", self.path("commands")),
+            format!("--admin-token-file={}", self.path("admin.token")),
+        ]
+    }
+
+    /// Runs a command without pausing the load.
+    pub(super) async fn run(&self, arguments: &[&str]) -> Outcome {
+        let mut all = self.options();
+        all.extend(arguments.iter().copied().map(str::to_owned));
+        let run = move || grid(&all.iter().map(String::as_str).collect::<Vec<_>>());
+        tokio::task::spawn_blocking(run).await.expect("no panic")
+    }
+
+    /// What a component adds to a node's status; null if the node does not answer.
+    pub(super) async fn attached(&self, node: u64, name: &str) -> Value {
+        let admin = self.read("admin.token");
+        let cluster = self.done("GET /admin/v1/status", &admin, Value::Null).await;
+        let mut reports = cluster["nodes"].as_array().expect("a list").iter();
+        let own = reports.find(|report| report["node_id"] == node);
+        own.map_or(Value::Null, |report| {
+            report["status"]["attached"][name].clone()
+        })
+    }
+
+    pub(super) async fn start_nodes(&mut self, backup_section: &str) -> Nodes {
         let Services {
             http, smtp, nats, ..
         } = &self.services;
@@ -65,6 +101,9 @@ impl Site {
             "pump = {{ audit_key_file = '{folder}/audit.key', audit_root_interval_s = 1 }}
              mail = {{ server_url = 'smtp://{smtp}', user = 'grid', password_file = '{folder}/mail' }}
              export = {{ nats_urls = ['nats://{nats}'], events = ['ticketing.*'], token_file = '{folder}/nats' }}
+             tracing = {{ otlp_url = 'http://{http}', otlp_headers_file = '{folder}/otlp.headers', sample_one_in = 4 }}
+             services.pay = {{ origin = 'http://{http}', headers_file = '{folder}/pay.headers' }}
+             {backup_section}
              [payments]
              return_url = 'http://{http}/orders'
              yookassa = {{ api_url = 'http://{http}', currencies = ['RUB'], shop_id = '1', secret_key_file = '{folder}/yookassa' }}
@@ -75,6 +114,21 @@ impl Site {
              webhook_secret_file = '{folder}/webhook'
              [gateway]
              metrics_token_file = '{folder}/metrics'
+             [gateway.tls]
+             listen = '127.0.0.1:0'
+             reload_interval_ms = 200
+             certificate_file = '{folder}/gateway.crt'
+             key_file = '{folder}/gateway.key'
+             [gateway.passes]
+             google = {{ issuer = '1', organisation = 'Hall', account_file = '{folder}/google', api_url = 'http://{http}' }}
+             [gateway.passes.apple]
+             pass_type = 'pass.example.tickets'
+             team = 'A1B2C3D4E5'
+             organisation = 'Hall'
+             certificate_file = '{folder}/apple.crt'
+             key_file = '{folder}/apple.key'
+             intermediate_file = '{folder}/apple.crt'
+             push_url = 'http://{http}'
              [gateway.identity]
              mode = 'token'
              accounts = true
@@ -91,7 +145,14 @@ impl Site {
             format!("--identity-key={folder}/identity.key"),
             format!("--database-url-file={folder}/database"),
         ];
-        let nodes = Nodes::start_with_arguments(&NODES, &self.folder, &arguments, &[]).await;
+        let files = ["nodes-ca.crt", "node-{id}.crt", "node-{id}.key"].map(|name| self.path(name));
+        let environment = [
+            ("SPACEGRID_NODE__TLS_CA_FILE", files[0].as_str()),
+            ("SPACEGRID_NODE__TLS_CERTIFICATE_FILE", files[1].as_str()),
+            ("SPACEGRID_NODE__TLS_KEY_FILE", files[2].as_str()),
+        ];
+        let nodes =
+            Nodes::start_with_arguments(&NODES, &self.folder, &arguments, &environment).await;
         self.urls = nodes.urls().values().cloned().collect();
         nodes
     }
