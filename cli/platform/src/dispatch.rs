@@ -73,7 +73,7 @@ async fn dispatch(
         Command::Restore(args) => storage::restore::run(build, context, args).await,
         Command::Certs(command) => security::certs::run(&context, command),
         Command::Operator(command) => security::operator::run(&context, command).await,
-        Command::Token(command) => security::token::run(&context, command),
+        Command::Token(command) => security::token::run(build, &context, command).await,
         Command::Space(command) => Box::pin(spaces::run(&context, command)).await,
         Command::Unit(command) => units::run(&context, command).await,
         Command::Call(args) => tools::call::run(build.apps, &context, args).await,

@@ -334,6 +334,14 @@ impl Identity {
             }
         };
         let verified = match verified {
+            Ok(caller) if self.revocations.predates_restore(&caller) => {
+                let text =
+                    "the grid was restored after this service's token was issued: issue a new one";
+                return Err(Failure {
+                    message: text.into(),
+                    ..self.audit.reject_token(address, TokenError::Revoked)
+                });
+            }
             Ok(caller) if self.is_revoked(&caller) => Err(TokenError::Revoked),
             other => other,
         };

@@ -13,6 +13,8 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::caller::Caller;
+use super::restored_id::restored_at_s;
+use super::roles::Role;
 use super::tokens::issuers::TOKEN_LIFE_S;
 use crate::effects;
 use crate::grid::Grid;
@@ -27,6 +29,7 @@ pub(super) struct RevocationList {
     updates: tokio::sync::Mutex<watch::Receiver<Arc<Revocations>>>,
     /// How long a revocation is kept: the longest token lifetime, plus leeway.
     retention_s: u64,
+    restored_at_s: Option<u64>,
 }
 
 impl RevocationList {
@@ -36,6 +39,7 @@ impl RevocationList {
             updates: tokio::sync::Mutex::new(known.clone()),
             known,
             retention_s: settings.token_life_max_s.max(TOKEN_LIFE_S) + 2 * settings.leeway_s,
+            restored_at_s: restored_at_s(grid.client.grid_id()),
         }
     }
 
@@ -43,6 +47,14 @@ impl RevocationList {
         let mut subjects = [caller.user.0].into_iter().chain(caller.session);
         !caller.is_anonymous
             && subjects.any(|subject| self.is_revoked_at(subject, caller.issued_at_s))
+    }
+
+    /// Whether this is a service's token whose revocation a restore may have lost.
+    pub(super) fn predates_restore(&self, caller: &Caller) -> bool {
+        caller.roles.has(Role::SERVICE)
+            && self
+                .restored_at_s
+                .is_some_and(|at_s| caller.issued_at_s < at_s)
     }
 
     /// Whether a token issued to this user or session at this time is revoked.

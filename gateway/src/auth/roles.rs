@@ -5,6 +5,9 @@
 
 use processing_unit::units::Role as SdkRole;
 
+/// The roles in tokens that units and spaces do not see.
+const GATEWAY_ROLES: [Role; 2] = [Role::SERVICE, Role::HOLDER];
+
 /// A role of a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Role {
@@ -21,6 +24,8 @@ impl Role {
     pub const MANAGER: Self = Self::sdk(SdkRole::Manager);
     /// A manager who can also revoke sessions.
     pub const ADMIN: Self = Self::sdk(SdkRole::Admin);
+    /// A server that works for many users. It has higher limits than a user, and no further rights.
+    pub const SERVICE: Self = Self::new("service", 13);
     /// A guest who came by an emailed link: reads their own data, and is otherwise anonymous.
     pub const HOLDER: Self = Self::new("holder", 14);
     /// The rights of users whom an entity names as its staff. The domains grant them, so no token has this role: it appears only
@@ -63,13 +68,24 @@ impl Roles {
         }
     }
 
+    /// The names of the roles in this set.
+    pub(super) fn names(self, app_roles: &[Role]) -> Vec<String> {
+        let built_in = SdkRole::ALL.into_iter().map(Role::sdk);
+        built_in
+            .chain(GATEWAY_ROLES)
+            .chain(app_roles.iter().copied())
+            .filter(|role| self.has(*role))
+            .map(|role| role.name.to_owned())
+            .collect()
+    }
+
     /// The roles with these names. Unknown names are ignored.
     pub fn of<'a>(names: impl Iterator<Item = &'a str>, app_roles: &[Role]) -> Self {
         // No token grants `anyone` or `user`.
         let [_, _, granted @ ..] = SdkRole::ALL;
         let mut roles = Self::default();
         for name in names {
-            let built_in = granted.into_iter().map(Role::sdk).chain([Role::HOLDER]);
+            let built_in = granted.into_iter().map(Role::sdk).chain(GATEWAY_ROLES);
             let mut known = built_in.chain(app_roles.iter().copied());
             if let Some(role) = known.find(|role| role.name == name) {
                 roles.insert(role);

@@ -97,6 +97,16 @@ impl UnitRoleSets {
         number
     }
 
+    /// All roles of a set, as `UNIT:NAME`.
+    pub(super) fn names(&self, set: UnitRoles) -> Vec<String> {
+        let table = self.0.read();
+        let joined = table.names.get(&set).into_iter();
+        joined
+            .flat_map(|names| names.split(','))
+            .map(str::to_owned)
+            .collect()
+    }
+
     /// The sorted names of the roles that a set has in one unit.
     pub(crate) fn names_in_unit(&self, set: UnitRoles, unit: &str) -> Result<Vec<String>, Failure> {
         if set == UnitRoles::default() {

@@ -16,6 +16,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::caller::Caller;
+use super::roles::Role;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
@@ -26,6 +27,8 @@ const FULL_RETRY_AFTER_MS: u64 = 250;
 const TICKETS_MAX: usize = 16_384;
 /// The limit for one user's unused tickets.
 const TICKETS_PER_USER_MAX: usize = 16;
+/// All processes of a service may connect at once.
+const TICKETS_PER_SERVICE_MAX: usize = 1_024;
 const SECRET_BYTES: usize = 32;
 
 type Secret = [u8; SECRET_BYTES];
@@ -94,7 +97,11 @@ impl WsTickets {
         store.drop_expired(now);
         let unused = store.count_by_user.get(&caller.user).copied().unwrap_or(0);
         let full = |code, text| Err(Failure::retry_after(code, text, FULL_RETRY_AFTER_MS));
-        if unused >= TICKETS_PER_USER_MAX {
+        let unused_max = match caller.roles.has(Role::SERVICE) {
+            true => TICKETS_PER_SERVICE_MAX,
+            false => TICKETS_PER_USER_MAX,
+        };
+        if unused >= unused_max {
             let text = "you have too many unused WebSocket tickets";
             return full(ErrorCode::RateLimited, text);
         }

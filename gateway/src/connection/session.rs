@@ -25,7 +25,7 @@ use super::socket::{Incoming, Socket};
 use super::transport::{ConnectionSocket, Transport};
 use super::watches::Watches;
 use super::work::WorkOutcome;
-use crate::auth::Caller;
+use crate::auth::{Caller, Role};
 use crate::edge::{Quota, RateLimit, TokenBucket};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
@@ -411,6 +411,9 @@ impl Session {
         let sets = &self.shared.identity.unit_roles;
         let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles
             || !sets.includes(caller.unit_roles, self.caller.unit_roles);
+        // A connection's limits are chosen when it opens.
+        let has_other_limits =
+            caller.roles.has(Role::SERVICE) != self.caller.roles.has(Role::SERVICE);
         self.caller = caller;
         if let Some(watches) = &self.watches {
             *watches.reader.caller.lock() = caller;
@@ -420,8 +423,8 @@ impl Session {
         self.shared.connections.renew(self.connection_id, caller);
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);
-        } else if has_lost_roles
-            && (self.outlet.has_restricted_topics() || self.waiting_takes() > 0)
+        } else if has_other_limits
+            || (has_lost_roles && (self.outlet.has_restricted_topics() || self.waiting_takes() > 0))
         {
             self.outlet.end(EndReason::Resync);
         }

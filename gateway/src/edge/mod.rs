@@ -36,7 +36,7 @@ use std::time::{Duration, Instant};
 use grid_config::{GatewaySettings, Network};
 use metrics::Counter;
 
-use crate::auth::Caller;
+use crate::auth::{Caller, Role};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 use handshakes::Handshakes;
@@ -50,6 +50,10 @@ pub(crate) const SLOT_RETRY_AFTER_MS: u64 = 1_000;
 const ADDRESS_REPLAYS_MAX: u64 = 16;
 /// After the burst, an address gets one replay per interval.
 const ADDRESS_REPLAY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// A service gets these multiples of a user's limits.
+const SERVICE_SOCKETS_FACTOR: usize = 64;
+const SERVICE_REQUESTS_FACTOR: u64 = 2_500;
 
 /// Logouts per address. The grid keeps each revocation for the lifetime of a token, and has room for a limited number.
 const LOGOUTS: RateLimit = RateLimit::burst(1_000, Duration::from_secs(60));
@@ -147,9 +151,17 @@ pub struct Quota {
     charged_to: Option<(Arc<Limiters>, RateLimit, ExceededLimit)>,
 }
 
+/// The limits of each user, or of each service.
+struct CallerLimits {
+    table: Table,
+    sockets_max: usize,
+    requests: RateLimit,
+}
+
 pub struct Edge {
     addresses: Table,
-    users: Table,
+    users: CallerLimits,
+    services: CallerLimits,
     exempt: Vec<Network>,
     proxies: Vec<Network>,
     address_connections_max: usize,
@@ -157,8 +169,6 @@ pub struct Edge {
     address_requests: RateLimit,
     address_logins: RateLimit,
     address_codes: RateLimit,
-    user_sockets_max: usize,
-    user_requests: RateLimit,
     pub(crate) handshakes: Arc<Handshakes>,
     pub rng: Rng,
     started: Instant,
@@ -189,9 +199,15 @@ impl Edge {
     /// `seed` is a random number.
     pub(crate) fn new(settings: &GatewaySettings, seed: u64) -> Self {
         let edge = &settings.edge;
+        let limits = |sockets: usize, requests: u64| CallerLimits {
+            table: Table::new(seed),
+            sockets_max: edge.user_sockets_max.saturating_mul(sockets),
+            requests: RateLimit::per_s(edge.user_requests_per_s.saturating_mul(requests)),
+        };
         Self {
             addresses: Table::new(seed),
-            users: Table::new(seed),
+            users: limits(1, 1),
+services: limits(SERVICE_SOCKETS_FACTOR, SERVICE_REQUESTS_FACTOR),
             exempt: networks(&edge.exempt),
             proxies: networks(&settings.identity.trusted_proxies),
             address_connections_max: edge.address_connections_max,
@@ -199,8 +215,6 @@ impl Edge {
             address_requests: RateLimit::per_s(edge.address_requests_per_s),
             address_logins: RateLimit::burst(edge.address_logins_max.into(), LOGIN_INTERVAL),
             address_codes: RateLimit::burst(edge.address_codes_max.into(), LOGIN_INTERVAL),
-            user_sockets_max: edge.user_sockets_max,
-            user_requests: RateLimit::per_s(edge.user_requests_per_s),
             handshakes: Handshakes::new(edge.handshakes_max),
             rng: Rng::new(seed),
             started: Instant::now(),
@@ -275,17 +289,29 @@ impl Edge {
         taken.map_err(|wait_ms| self.reject(ExceededLimit::AddressRequests, wait_ms))
     }
 
-    /// Charges `cost` requests to the user.
+    fn limits_of(&self, caller: &Caller) -> &CallerLimits {
+        match caller.roles.has(Role::SERVICE) {
+            true => &self.services,
+            false => &self.users,
+        }
+    }
+
+    /// Charges `cost` requests to the user or service, after [`Self::request`].
     pub(crate) fn user_request(&self, caller: &Caller, cost: u64) -> Result<(), Failure> {
         if self.is_exempt(caller.address) {
             return Ok(());
         }
         let now_ns = self.now_ns();
-        let limiters = self.users.limiters(caller.user.0.as_u128(), now_ns);
-        let taken = limiters
-            .requests
-            .take_many(cost, self.user_requests, now_ns);
-        taken.map_err(|wait_ms| self.reject(ExceededLimit::UserRequests, wait_ms))
+        let limits = self.limits_of(caller);
+        let limiters = limits.table.limiters(caller.user.0.as_u128(), now_ns);
+        let taken = limiters.requests.take_many(cost, limits.requests, now_ns);
+        taken.map_err(|wait_ms| self.reject(ExceededLimit::UserRequests, wait_ms))?;
+        // The address had to pay before the token was verified.
+        if caller.roles.has(Role::SERVICE) {
+            let address = self.addresses.limiters(key_of(caller.address), now_ns);
+            address.requests.refund(cost, self.address_requests);
+        }
+        Ok(())
     }
 
     /// Charges the client's address for work that a request causes beyond its cost.
@@ -350,13 +376,16 @@ impl Edge {
                 _slots: [forwarded, None],
             });
         }
-        let limiters = self.users.limiters(caller.user.0.as_u128(), self.now_ns());
+        let limits = self.limits_of(caller);
+        let limiters = limits
+            .table
+            .limiters(caller.user.0.as_u128(), self.now_ns());
         let slot = limiters
-            .open(self.user_sockets_max)
+            .open(limits.sockets_max)
             .ok_or_else(|| self.reject(ExceededLimit::UserSockets, SLOT_RETRY_AFTER_MS))?;
         Ok(Quota {
             _slots: [forwarded, Some(slot)],
-            charged_to: Some((limiters, self.user_requests, ExceededLimit::UserRequests)),
+            charged_to: Some((limiters, limits.requests, ExceededLimit::UserRequests)),
         })
     }
 
@@ -418,6 +447,28 @@ mod tests {
             .map(|_| edge.connect(address("127.0.0.1")).expect("exempt"))
             .collect();
         assert_eq!(local.len(), 9);
+    }
+
+    #[test]
+    fn a_service_has_its_own_limits_and_leaves_its_address_rate_to_others() {
+        let edge = edge(|settings| {
+            settings.edge.user_sockets_max = 1;
+            settings.edge.user_requests_per_s = 1;
+            settings.edge.address_requests_per_s = 1;
+        });
+        let peer = edge.connect(address("192.0.2.1")).expect("a slot");
+        let mut user = Caller::anonymous(Uuid::nil(), peer.address);
+        user.is_anonymous = false;
+        let mut service = user;
+        service.roles.insert(Role::SERVICE);
+        for _ in 0..1_000 {
+            edge.request(&peer, peer.address, 1).expect("refunded");
+            edge.user_request(&service, 1).expect("within its rate");
+        }
+        assert!((0..1_000).any(|_| edge.user_request(&user, 1).is_err()));
+        let sockets = [service, user]
+            .map(|caller| Vec::from_iter((0..99).filter_map(|_| edge.socket(&peer, &caller).ok())));
+        assert_eq!(sockets.map(|open| open.len()), [SERVICE_SOCKETS_FACTOR, 1]);
     }
 
     #[test]

@@ -70,6 +70,15 @@ impl TokenBucket {
             .map_err(|full_at_ns| excess_ns(full_at_ns).div_ceil(1_000_000))
     }
 
+    /// Returns the tokens of a successful [`Self::take_many`].
+    pub(crate) fn refund(&self, count: u64, limit: RateLimit) {
+        let cost_ns = limit.cost_ns.saturating_mul(count).min(limit.burst_ns);
+        let refund = |full_at_ns: u64| Some(full_at_ns.saturating_sub(cost_ns));
+        let _ = self
+            .full_at_ns
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, refund);
+    }
+
     /// Whether the bucket is full, and so equivalent to a new one.
     pub(crate) fn is_full(&self, now_ns: u64) -> bool {
         self.full_at_ns.load(Ordering::Relaxed) <= now_ns

@@ -22,7 +22,7 @@ use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 use crate::quotas;
 use crate::shared::Shared;
-use crate::units::{CachedUnit, OutcomeLabel, charge, identity, query, refresh_quotas};
+use crate::units::{CachedUnit, OutcomeLabel, identity, query, refresh_quotas};
 
 /// A space's current definition.
 pub(super) async fn fetch(
@@ -190,7 +190,9 @@ impl Access {
             Action::Batch(all) => all.iter().map(bytes_of).sum(),
             Action::Take(_) => 0,
         };
-        let result = match charge(shared, caller, &self.cached_unit, bytes).await {
+        let charged =
+            super::quota::charge(shared, caller, &self.cached_unit, (&command.action, bytes)).await;
+        let result = match charged {
             Ok(()) => self.send(shared, key, command).await,
             Err(exceeded) => Err(exceeded),
         };

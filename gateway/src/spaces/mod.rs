@@ -7,6 +7,7 @@ pub mod batch;
 mod calls;
 pub(crate) mod errors;
 pub(crate) mod query;
+mod quota;
 pub(crate) mod reads;
 pub(crate) mod rest;
 mod scope;

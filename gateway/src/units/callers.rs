@@ -72,6 +72,10 @@ pub(crate) async fn charge(
     unit: &CachedUnit,
     input_bytes: usize,
 ) -> Result<(), Failure> {
+    // A service is bounded by its request rate and by the unit's budgets.
+    if caller.roles.has(Role::SERVICE) {
+        return Ok(());
+    }
     let name = &unit.manifest.name;
     let (kind, limits) = match unit.space {
         Some(_) => ("space", with_space_quotas(unit.limits)),

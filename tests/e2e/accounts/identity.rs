@@ -38,6 +38,57 @@ fn concert() -> Value {
     })
 }
 
+async fn caller_of(grid: &Grid, token: &Value) -> Value {
+    let request = http_client::plain().get(format!("{}/v1/caller", grid.gateway(0)));
+    let response = request.bearer_auth(text(token)).send().await;
+    response.expect("an answer").json().await.expect("JSON")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revoked_service_stays_revoked_after_a_restore() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let [data, restored, config, backup] =
+        ["data", "restored", "token.toml", "backup"].map(|name| folder.path().join(name));
+    let settings = "[gateway.identity]\nmode = \"token\"\ntoken_life_max_s = 172800\n";
+    std::fs::write(&config, settings).expect("written");
+    let [config, backup] = [&config, &backup].map(|path| path.to_str().expect("a plain path"));
+    let options = ["--no-database", "--no-apps", "--config", config];
+    let user = person(1).to_string();
+    let issue = |grid: &Grid, ttl: &str| {
+        grid.run(&[
+            "token",
+            "issue",
+            "--user",
+            &user,
+            "--roles=service,jobs:worker",
+            ttl,
+        ])
+    };
+
+    let running = Grid::up_with(&data, &options);
+    assert_eq!(issue(&running, "--ttl=49h").code, 2);
+    let old = issue(&running, "--ttl=48h").done();
+    let caller = caller_of(&running, &old["token"]).await;
+    assert_eq!(caller["roles"], json!(["service", "jobs:worker"]));
+    running.run(&["backup", "create", backup]).done();
+    running.run(&["token", "revoke", "--user", &user]).done();
+    wait_for("the token is revoked", async || {
+        let problem = caller_of(&running, &old["token"]).await;
+        (problem["data"]["reason"] == "revoked").then_some(())
+    })
+    .await;
+    running.stop().await;
+
+    let target = format!("--data-dir={}", restored.display());
+    run_grid(&[&target, "backup", "restore", backup]).done();
+    let running = Grid::up_with(&restored, &options);
+    let problem = caller_of(&running, &old["token"]).await;
+    assert_eq!(problem["data"]["reason"], "revoked", "{problem}");
+    let new = issue(&running, "--ttl=1h").done();
+    assert_eq!(caller_of(&running, &new["token"]).await["user"], user);
+    running.stop().await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_token_buys_a_seat_until_it_is_revoked_on_every_gateway() {
     let folder = tempfile::tempdir().expect("temporary directory");

@@ -302,6 +302,13 @@ async fn in_mode_token_a_space_is_closed_until_it_names_roles() {
         assert_eq!(status(Method::PUT, &["jobs:writer"], body).await, expected);
     }
     assert_eq!(status(Method::GET, &[], "").await, 200);
+    // The quota is used up, which stops neither a deletion nor a service.
+    assert_eq!(status(Method::DELETE, &["jobs:writer"], "").await, 204);
+    assert_eq!(status(Method::PUT, &["service"], "1").await, 403);
+    assert_eq!(
+        status(Method::PUT, &["service", "jobs:writer"], "1").await,
+        201
+    );
     let (_, document) = grid.get("/v1/spaces/jobs/openapi.json").await;
     assert_eq!(
         document["components"]["schemas"]["Value"]["type"],

@@ -67,6 +67,8 @@ impl ApiTester<'_> {
         )
         .await;
         settle(self.grid, "jobs").await;
+        let caller = self.call(by(1), "get_caller", Value::Null).await;
+        assert_eq!(caller["user"], json!(person(1)));
         make_each_call(async |name, data| self.call(by(1), name, data).await).await;
         for (method, request, status) in [
             (Method::PUT, with(1, json!({"n": 1})), 201),
@@ -127,6 +129,7 @@ impl SchemaChecker {
     pub(super) async fn spaces(&mut self, grid: &Grid) {
         change(grid, "create", json!({})).await;
         let mut client = grid.connect(person(1)).await;
+        self.send(&mut client, json!({"type": "get_caller"})).await;
         self.send(
             &mut client,
             json!({"type": "subscribe", "topic": "space", "space": "jobs"}),

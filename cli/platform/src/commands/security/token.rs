@@ -1,31 +1,43 @@
 //! `grid token`: issues tokens signed with the grid's identity key, for operators without an identity provider, for scripts, and
-//! for experiments.
+//! for services. It also revokes tokens of any issuer.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use gateway::TokenSpec;
 use gateway::auth::unit_roles::is_unit_role;
+use grid_config::IdentitySettings;
+use serde_json::{Value, json};
+use uuid::Uuid;
 
+use crate::application::Build;
 use crate::security::keys::{Keys as _, now_s, read_identity_key};
 
-const ROLES: [&str; 6] = ["bidder", "host", "manager", "admin", "cashier", "steward"];
+const ROLES: [&str; 9] = [
+    "user", "service", "buyer", "bidder", "host", "manager", "admin", "cashier", "steward",
+];
 /// The longest token lifetime. By default, gateways accept lifetimes of up to a day.
 const LIFE_S_MAX: u64 = 30 * 24 * 3_600;
+const GATEWAY_TIMEOUT: Duration = Duration::from_secs(2);
+const GATEWAYS_ASKED_MAX: usize = 3;
 
 /// `grid token`
 #[derive(Debug, Subcommand)]
 pub(crate) enum TokenCommand {
     /// Sign a token for the user given by --user
     Issue(IssueArgs),
+    /// Reject all tokens issued so far to the user or service given by --user, and close their connections
+    Revoke,
 }
 
 /// `grid token issue`
 #[derive(Debug, Args)]
 pub(crate) struct IssueArgs {
-    /// Comma-separated roles: bidder, host, manager, admin, cashier, steward, or UNIT:NAME
+    /// Comma-separated roles: user, service, buyer, bidder, host, manager, admin, cashier, steward, or UNIT:NAME
     #[arg(long, value_name = "ROLES", value_delimiter = ',', default_value = "bidder", value_parser = role)]
     roles: Vec<String>,
     /// Lifetime of the token, such as 90s, 30m or 12h
@@ -34,6 +46,9 @@ pub(crate) struct IssueArgs {
     /// File with the secret key that signs tokens issued by the grid [default: the key in the data directory]
     #[arg(long, value_name = "FILE")]
     identity_key: Option<PathBuf>,
+    /// The gateways' settings file, which limits --ttl [default: ask a gateway; 24h if none answers]
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
 }
 
 fn role(text: &str) -> Result<String, String> {
@@ -61,11 +76,68 @@ fn life_s(text: &str) -> Result<u64, String> {
         .ok_or_else(wrong)
 }
 
-pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()> {
-    let TokenCommand::Issue(args) = command;
+pub(crate) async fn run(
+    build: Build,
+    context: &Context,
+    command: TokenCommand,
+) -> anyhow::Result<()> {
     let user = context
         .named_user
         .ok_or_else(|| Failure::Usage("name the token's user with --user".to_owned()))?;
+    match command {
+        TokenCommand::Issue(args) => {
+            Box::pin(check_lifetime(build, context, &args)).await?;
+            issue(context, user, &args)
+        }
+        TokenCommand::Revoke => Box::pin(revoke(context, user)).await,
+    }
+}
+
+async fn revoke(context: &Context, user: Uuid) -> anyhow::Result<()> {
+    let path = format!("/admin/v1/sessions/{user}/revoke");
+    let revoked: Value = context.api()?.admin_request(&path, &json!({})).await?;
+    // The revocation covers the rest of this second, in which a script would issue the next token.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    context
+        .output
+        .result(&revoked, || format!("revoked all tokens of {user}"))
+}
+
+/// The setting `token_life_max_s` of the first gateway that reports it.
+async fn reported_life_max_s(context: &Context) -> Option<u64> {
+    let api = Api::new(context.gateways().ok()?, context.user).ok()?;
+    for gateway in api.gateways().iter().take(GATEWAYS_ASKED_MAX) {
+        let reply = api.get_once::<Value>(gateway, "/v1/caller", GATEWAY_TIMEOUT);
+        if let Ok(caller) = reply.await {
+            return caller["token_life_max_s"].as_u64();
+        }
+    }
+    None
+}
+
+/// Refuses a lifetime that the gateways would reject.
+async fn check_lifetime(build: Build, context: &Context, args: &IssueArgs) -> Result<(), Failure> {
+    let known = match args.config.as_deref() {
+        Some(file) => {
+            let (settings, _) = build.load_settings(Some(file))?;
+            Some(settings.gateway.identity.token_life_max_s)
+        }
+        None => reported_life_max_s(context).await,
+    };
+    let max_s = known.unwrap_or_else(|| IdentitySettings::default().token_life_max_s);
+    if args.ttl <= max_s {
+        return Ok(());
+    }
+    let advice = match known {
+        Some(_) => "",
+        None => ". No gateway reported that setting: if you have raised it, pass --url or --config",
+    };
+    Err(Failure::Usage(format!(
+        "gateways reject tokens that last longer than {max_s}s: shorten --ttl, or raise gateway.identity.token_life_max_s{advice}"
+    )))
+}
+
+fn issue(context: &Context, user: Uuid, args: &IssueArgs) -> anyhow::Result<()> {
     let key = match &args.identity_key {
         Some(path) => read_identity_key(path)?,
         None => context.data_dir.known_identity_key()?.ok_or_else(|| {
@@ -84,7 +156,7 @@ pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()
         issued_at_s,
         life_s: args.ttl,
     })?;
-    let document = serde_json::json!({
+    let document = json!({
         "token": token,
         "user_id": user,
         "roles": args.roles,
