@@ -101,12 +101,14 @@ def running_grid(
     takes_payments: bool = False,
     *,
     nodes: int = NODES,
+    config: Path | None = None,
 ) -> Iterator[Grid]:
     """Starts a grid on free ports, and ends it."""
     # Every build gets the same load generator, so that only the servers differ.
     grid = Grid(os.environ.get("GRID", program), directory / "grid", has_database)
     words = ["up", "--nodes", str(nodes), "--port", "0"]
     words += ["--partitions", str(partitions)] if partitions else []
+    words += ["--config", str(config)] if config else []
     # The demonstration has a sandbox for them.
     words += ["--demo", "--demo-pictures=0"] if takes_payments else []
     words += [] if has_database else ["--no-database"]

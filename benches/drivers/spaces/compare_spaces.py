@@ -13,6 +13,7 @@ from pathlib import Path
 
 from entry_memory import compare_memory
 from needs import allow_connections
+from service_rate import compare_service
 from ycsb_rates import compare_rates
 
 PACKAGES = {"REDIS": "redis-server", "ETCD": "etcd-server"}
@@ -36,6 +37,10 @@ def arguments() -> argparse.Namespace:
     ycsb.add_argument("--seconds", type=positive, default=2, help="of each run")
     ycsb.add_argument("--rounds", type=positive, default=3)
     ycsb.add_argument("--partitions", type=positive)
+    service = parts.add_parser("service", help="a service's rate against that of an exempt address")
+    service.set_defaults(compare=compare_service, programs=[], connections=200, workloads=["A", "C"], batches=[1])
+    service.add_argument("--seconds", type=positive, default=8, help="of each run; a rate limit's burst lasts 5")
+    service.add_argument("--rounds", type=positive, default=3)
     memory = parts.add_parser("memory", help="the memory of an entry")
     memory.set_defaults(compare=compare_memory, programs=["REDIS"], connections=32)
     memory.add_argument("--thousands", type=positive, default=1000, help="of entries")

@@ -33,6 +33,9 @@ pub(crate) struct YcsbArgs {
     /// Operations in each request; 50 records fill a WebSocket message
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=50))]
     batch: u64,
+    /// Open all connections as one service; needs --identity-key. `load` then opens the space to every token
+    #[arg(long, conflicts_with_all = ["etcd", "redis"])]
+    service: bool,
     /// Use these comma-separated etcd members instead of the grid; overwrites keys `user…`
     #[arg(long, value_name = "IP:PORT", value_delimiter = ',')]
     etcd: Vec<SocketAddr>,
@@ -50,6 +53,7 @@ pub(super) async fn run(context: &Context, args: &YcsbArgs) -> anyhow::Result<()
             master,
             waits_for_replica: args.wait_for_replica,
         },
+        None if args.service => Target::Service,
         None if args.etcd.is_empty() => Target::Grid,
         None => Target::Etcd(args.etcd.clone()),
     };

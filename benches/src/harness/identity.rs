@@ -140,6 +140,11 @@ pub(crate) fn next_user(fallback: Uuid) -> (Uuid, Option<String>) {
     }
 }
 
+/// `None` without `--identity-key`.
+pub(crate) fn service_token(user: Uuid) -> Option<String> {
+    token(user, r#"["service"]"#)
+}
+
 /// A token for set-up and checks. `None` without `--identity-key`.
 pub(crate) fn manager_token(user: Uuid) -> Option<String> {
     token(user, r#"["manager","host","bidder","cashier"]"#)

@@ -66,7 +66,7 @@ impl GatewayAddresses {
         Box::pin(self.open_with(number, user, identity::manager_token(user), "manager")).await
     }
 
-    async fn open_with(
+    pub(crate) async fn open_with(
         &self,
         number: usize,
         user: Uuid,

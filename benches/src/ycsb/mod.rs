@@ -21,6 +21,7 @@ use tokio::task::JoinSet;
 
 use crate::api::random_uuid;
 use crate::context::Context;
+use crate::harness::identity::service_token;
 use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::GatewayAddresses;
 use etcd::Etcd;
@@ -35,6 +36,8 @@ const SIGNIFICANT_DIGITS: u8 = 2;
 #[derive(Debug)]
 pub(crate) enum Target {
     Grid,
+    /// The grid, with one token of the role `service` for all connections.
+    Service,
     Etcd(Vec<SocketAddr>),
     Redis {
         master: SocketAddr,
@@ -111,15 +114,24 @@ async fn connect(
 ) -> anyhow::Result<Vec<Connection>> {
     let mut all = Vec::new();
     match target {
-        Target::Grid => {
+        Target::Grid | Target::Service => {
             let api = context.api()?;
+            let service = random_uuid()?;
+            let token = matches!(target, Target::Service)
+                .then(|| service_token(service).context("--service needs --identity-key"))
+                .transpose()?;
             if plan.workload == Workload::Load {
-                space::create(&api).await?;
+                space::create(&api, token.is_some()).await?;
             }
             let gateways = GatewayAddresses::new(api.gateways())?;
             for number in 0..plan.connections {
-                let socket = gateways.open(number, random_uuid()?).await?;
-                all.push(Connection::Space(Space::new(socket)));
+                let socket = match token {
+                    Some(_) => {
+                        Box::pin(gateways.open_with(number, service, token.clone(), "")).await?
+                    }
+                    None => gateways.open(number, random_uuid()?).await?,
+                };
+                all.push(Connection::Space(Space::new(socket, number)));
             }
         }
         Target::Etcd(members) => {

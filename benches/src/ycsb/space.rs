@@ -39,11 +39,13 @@ struct Entry<'a> {
 }
 
 /// Creates the space with the default limits, unless it exists.
-pub(super) async fn create(api: &Api) -> anyhow::Result<()> {
+pub(super) async fn create(api: &Api, admits_tokens: bool) -> anyhow::Result<()> {
+    let body = match admits_tokens {
+        true => json!({"definition": {"roles": {"read": ["user"], "write": ["user"]}}}),
+        false => json!({}),
+    };
     let path = format!("/admin/v1/spaces/{SPACE}");
-    let _: Value = api
-        .post(&format!("{path}/create"), &json!({}), None)
-        .await?;
+    let _: Value = api.post(&format!("{path}/create"), &body, None).await?;
     let space: Value = api.get(&path).await?;
     ensure!(
         space["pending"].is_null(),
@@ -108,11 +110,11 @@ pub(super) struct Space {
 }
 
 impl Space {
-    /// The socket's user must be new, so that its idempotency keys are unused.
-    pub(super) fn new(socket: Socket) -> Self {
+    /// The socket's user must be new, so that its idempotency keys are unused. Each connection `number` has its own range of them.
+    pub(super) fn new(socket: Socket, number: usize) -> Self {
         Self {
             socket: Box::new(socket),
-            next_id: 1,
+            next_id: ((number as u64) << 32) + 1,
         }
     }
 
