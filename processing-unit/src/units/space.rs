@@ -59,7 +59,12 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
         self.0.spend(fuel / FUEL_PER_STEP);
     }
 
-    fn emit(&mut self, change: Change) {
+    fn emit(&mut self, mut change: Change) {
+        if let Change::Space(change) = &mut change
+            && self.0.feature_level() >= crate::feature_level::LEVEL_LEASES
+        {
+            change.repeats_value = change.reason.changes_only_lease();
+        }
         self.0.emit(change);
     }
 

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
+use super::retention::Retention;
 use crate::interface::{Audience, EntityType, Item, Kind, OWNER, Role, Roles};
 use crate::json::Json;
 use crate::limits::{CALL_FUEL_MAX, INDEXES_MAX, OWN_ROLES_MAX, TTL_MS_MAX, VALUE_BYTES_MAX};
@@ -45,6 +46,12 @@ pub struct Definition {
     pub roles: Access,
     /// Whether the exporter may publish the entries' changes, with their values.
     pub export: bool,
+    /// The days for which SQL keeps each change; 0 for no history. `None` keeps all changes, in the audit trail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub history_days: Option<u16>,
+    /// Whether the space has no rows and no view in SQL. It is fixed at creation.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub no_sql: bool,
 }
 
 /// The roles that have each [`Permission`]: built-in ones, or own names that a token grants as `SPACE:NAME`.
@@ -230,6 +237,16 @@ impl SpaceManifest {
 }
 
 impl Definition {
+    /// Combines `history_days` and `no_sql`.
+    #[must_use]
+    pub const fn retention(&self) -> Retention {
+        match self.history_days {
+            _ if self.no_sql => Retention::NoSql,
+            Some(days) => Retention::Days(days),
+            None => Retention::Audited,
+        }
+    }
+
     /// Checks the definition, and makes the release that creates or alters the space. Equal definitions have equal digests.
     ///
     /// # Errors
@@ -296,6 +313,11 @@ impl Definition {
         if !self.roles.owner.iter().all(is_right) {
             return Err(
                 "`owner` lists rights, not roles: choose from read, write and take".to_owned(),
+            );
+        }
+        if self.no_sql && self.history_days > Some(0) {
+            return Err(
+                "a space outside SQL has no history: leave out one of the two settings".to_owned(),
             );
         }
         if self.indexes.len() > INDEXES_MAX {

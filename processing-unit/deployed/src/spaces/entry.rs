@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::definition::ENTRY_TYPE;
+use super::retention::Retention;
 use crate::json::Json;
 use crate::limits::ID_BYTES_MAX;
 use crate::names::{Address, cached_member_key, key_of};
@@ -148,9 +149,21 @@ pub struct EntryChange {
     /// Whether the space's definition lets the exporter publish it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_exported: bool,
+    /// The space's setting at the time of the change.
+    #[serde(default, skip_serializing_if = "Retention::is_audited")]
+    pub retention: Retention,
+    /// Whether the value is that of the entry's previous change, so that SQL may store `null` instead. Set from `LEVEL_LEASES`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repeats_value: bool,
 }
 
 impl EntryChange {
+    /// Whether the value must be taken from the entry's previous change: see [`Self::repeats_value`].
+    #[must_use]
+    pub fn lacks_value(&self) -> bool {
+        self.repeats_value && self.entry.value.as_str() == "null"
+    }
+
     /// Whether the entry can be taken afterwards.
     #[must_use]
     pub const fn is_available(&self) -> bool {
@@ -200,6 +213,15 @@ impl Reason {
             Self::Expired => "expired",
             Self::Dropped => "dropped",
         }
+    }
+
+    /// Whether the entry keeps its value.
+    #[must_use]
+    pub const fn changes_only_lease(self) -> bool {
+        matches!(
+            self,
+            Self::Leased | Self::Renewed | Self::Released | Self::Lapsed
+        )
     }
 
     /// Whether the entry is absent afterwards.

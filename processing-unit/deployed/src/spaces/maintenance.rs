@@ -29,7 +29,8 @@ impl Table {
         let Some(space) = space else {
             return;
         };
-        self.settings.is_exported = space.definition.export;
+        self.settings.outputs.is_exported = space.definition.export;
+        self.settings.outputs.retention = space.definition.retention();
         let mut earlier = std::mem::take(&mut self.indexes);
         for (_, _, index) in space.entity.indexes() {
             self.indexes.push(

@@ -22,6 +22,7 @@ mod partition;
 mod reads;
 mod record;
 mod rejection;
+mod retention;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -35,4 +36,5 @@ pub use filter::{Condition, Filter, Page, PageRow, Plan};
 pub use messages::*;
 pub(crate) use partition::{Spaces, SpacesView};
 pub use rejection::{Code, Rejection};
+pub use retention::Retention;
 pub(crate) use table::{StepContext, Table};

@@ -12,6 +12,7 @@ use super::definition::Space;
 use super::entry::Entry;
 use super::heap::Heap;
 use super::record::Record;
+use super::retention::Retention;
 use super::table::{Clock, IndexCoverage, Settings, SlotRecords, Table};
 use crate::limits::ID_BYTES_MAX;
 
@@ -61,13 +62,17 @@ impl Spaces {
     }
 
     /// A slot's entries in the order of their partition keys, each with its space. As in SQL, expired entries remain until their
-    /// removal is emitted.
+    /// removal is emitted, and spaces outside SQL are left out.
     pub(crate) fn entries(
         &self,
         slot: Slot,
         start: Bound<Uuid>,
     ) -> impl Iterator<Item = (Uuid, &str, impl FnOnce() -> Entry)> {
-        let sources = self.tables.iter().filter_map(|(name, table)| {
+        let in_sql = self
+            .tables
+            .iter()
+            .filter(|(_, table)| table.settings.outputs.retention != Retention::NoSql);
+        let sources = in_sql.filter_map(|(name, table)| {
             let handles = table.slots.get(slot)?.records.handles(&table.heap, start);
             let records = handles.map(move |handle| table.heap.get(handle));
             Some((name.as_str(), records.peekable()))

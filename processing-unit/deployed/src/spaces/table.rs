@@ -14,6 +14,7 @@ use super::entry::{EntryChange, Reason, feed_key};
 use super::filter::{MAX_BYTE, position, prefix_range};
 use super::heap::{Directory, Handle, Heap};
 use super::record::{Header, NEVER, Record};
+use super::retention::Outputs;
 use super::tree::{Indexed, Item, Predicate, Summary, Tree};
 use crate::json::Json;
 use crate::ordering::{Index, extract};
@@ -64,7 +65,7 @@ pub(super) struct SlotRecords {
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Settings {
     pub(super) is_dropped: bool,
-    pub(super) is_exported: bool,
+    pub(super) outputs: Outputs,
     /// The backfill of indexes is paused until this time, because memory was full.
     pub(super) paused_until: Timestamp,
 }
@@ -298,7 +299,9 @@ impl Table {
                 .header
                 .entry(mutation.key, mutation.value, Timestamp::ZERO),
             before,
-            is_exported: self.settings.is_exported,
+            is_exported: self.settings.outputs.is_exported,
+            retention: self.settings.outputs.retention,
+            repeats_value: false,
         });
     }
 
