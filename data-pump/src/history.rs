@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   changes ─────────────┐
+//!   space_history ───────┤
 //!   dead_letter ─────────┼─► in log order ──► the caller, one change at a time
 //!   dead_letter_dropped ─┘
 //! ```
@@ -10,7 +11,7 @@
 //! read from one database snapshot. They are streamed, because a history may not fit in memory. The query scans, in primary key
 //! order, only the range of the partition's log that covers the entity's lifetime.
 //!
-//! Invariant: the history has each of the grid's changes once, in order, up to the checkpoint that [`StoredHistory::extent`]
+//! Invariant: the history has each retained change once, in order, up to the checkpoint that [`StoredHistory::extent`]
 //! returns. The only difference is that a NUL character, which PostgreSQL cannot store, is returned as U+FFFD.
 //!
 //! This module never writes. It does not reconstruct the messages that clients received: that is the gateway's job.
@@ -97,6 +98,17 @@ pub async fn connect(database_url: &str) -> Result<PgConnection, HistoryError> {
     }
 }
 
+/// A query's branch for `space_history`, which a database lacks until a node of this build has started.
+async fn space_history_branch(
+    connection: &mut PgConnection,
+    columns: &str,
+) -> sqlx::Result<String> {
+    Ok(match has_table(connection, "space_history").await? {
+        true => format!("UNION ALL SELECT {columns} FROM space_history WHERE entity = $1"),
+        false => String::new(),
+    })
+}
+
 /// A change as JSON. It is read from the columns log index, `seq`, time in milliseconds and payload, in this order.
 pub type EncodedChange = StoredChange<String>;
 
@@ -152,9 +164,10 @@ impl StoredHistory {
         entity: Uuid,
     ) -> Result<Option<Self>, HistoryError> {
         let mut connection = connect(database_url).await?;
+        let of_space = space_history_branch(&mut connection, "partition").await?;
         let found = sqlx::query_as(AssertSqlSafe(format!(
             "SELECT grid_id, partition, applied_index FROM pump_checkpoint WHERE partition = (
-                 SELECT partition FROM changes WHERE entity = $1 {UNIT_KINDS_FILTER}
+                 SELECT partition FROM changes WHERE entity = $1 {UNIT_KINDS_FILTER} {of_space}
                  UNION ALL SELECT partition FROM dead_letter WHERE entity = $1
                  UNION ALL SELECT partition FROM dead_letter_dropped WHERE entity = $1 AND reason <> 'left_out'
                  LIMIT 1)"
@@ -185,11 +198,13 @@ impl StoredHistory {
         } else {
             ""
         };
+        let of_space =
+            space_history_branch(&mut self.connection, "log_index, seq, at, payload::text").await?;
         // Dead letters of row conflicts are skipped, because their changes are also in `changes`.
         let mut rows = sqlx::query_as::<_, EncodedChange>(AssertSqlSafe(format!(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
                  SELECT log_index, seq, at, payload::text AS payload FROM changes
-                 WHERE entity = $1 AND partition = $2 AND log_index BETWEEN $3 AND $4 {kinds}
+                 WHERE entity = $1 AND partition = $2 AND log_index BETWEEN $3 AND $4 {kinds} {of_space}
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter
                  WHERE entity = $1 AND partition = $2 AND reason IN ('rejected', 'behind')
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter_dropped

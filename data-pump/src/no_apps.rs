@@ -19,6 +19,7 @@ use crate::columns::log_index;
 use crate::projections::changes::{self, ChangeRow};
 use crate::projections::records::{self, RecordRow, RecordRows};
 use crate::projections::rows::{BatchOutcome, Refill, RefillBatch, Rows};
+use crate::projections::spaces::{self, SpaceRows};
 use crate::projections::statement_builder::InsertMode;
 use crate::projections::values::{LoggedChange, json, version};
 use crate::sql_files;
@@ -55,6 +56,9 @@ impl SqlApplication for NoApps {
     }
 
     fn change_row(&self, logged: &LoggedChange<'_>) -> ChangeRow {
+        if let Some(row) = spaces::change_row(logged) {
+            return row;
+        }
         let payload = json(downcast(logged.change));
         ChangeRow::new(logged, self.kind_and_entity(logged.change), payload)
     }
@@ -62,12 +66,15 @@ impl SqlApplication for NoApps {
     fn plan(&self, changes: &[LoggedChange<'_>]) -> Box<dyn Rows> {
         let mut rows = PlatformRows::default();
         for logged in changes {
+            if rows
+                .spaces
+                .add(logged, &mut rows.changes, &mut rows.records)
+            {
+                continue;
+            }
             rows.changes.push(self.change_row(logged));
             match logged.change.as_unit_change() {
                 Some(units::Change::Stored(row)) => rows.add(row, version(logged)),
-                Some(units::Change::Space(change)) => {
-                    rows.add(&units::Row::from(change), version(logged))
-                }
                 Some(units::Change::Deployed(deployment)) => rows.add(deployment, version(logged)),
                 _ => {}
             }
@@ -121,6 +128,7 @@ fn downcast(change: &dyn AnyChange) -> &Change {
 struct PlatformRows {
     changes: Vec<ChangeRow>,
     records: RecordRows,
+    spaces: SpaceRows,
 }
 
 impl PlatformRows {
@@ -150,6 +158,7 @@ impl Rows for PlatformRows {
             let mut applied = BatchOutcome::default();
             applied.rows += changes::write(connection, partition, &self.changes, mode).await?;
             applied.rows += records::write(connection, partition, &self.records).await?;
+            applied.rows += self.spaces.write(connection, partition, mode).await?;
             Ok(applied)
         })
     }

@@ -167,11 +167,15 @@ impl Verifier {
     }
 
     /// Counts the log entries that have a gap in their changes' sequence numbers. Dead-lettered changes count as present.
+    ///
+    /// Unaudited changes of spaces leave gaps too. So an entry passes if its audit block has a row for each leaf, or if retention
+    /// has dropped rows of that block.
     #[async_recursion]
     pub async fn torn_entries(&mut self) -> Result<i64, sqlx::Error> {
         sqlx::query_scalar(
-            "SELECT count(*) FROM (
-                 SELECT FROM (
+            "WITH entries AS (
+                 SELECT partition, log_index, count(*) AS surplus, 0 AS blocks,
+                        (min(seq) <> 0 OR max(seq) + 1 <> count(*))::integer AS torn FROM (
                      SELECT partition, log_index, seq FROM changes
                      UNION ALL SELECT partition, log_index, seq FROM dead_letter
                      WHERE reason IN ('rejected', 'behind')
@@ -179,8 +183,13 @@ impl Verifier {
                      WHERE reason IN ('rejected', 'behind', 'left_out')
                  ) AS known
                  GROUP BY partition, log_index
-                 HAVING min(seq) <> 0 OR max(seq) + 1 <> count(*)
-             ) AS torn",
+                 UNION ALL SELECT partition, first_index, -length(leaves) / 32, 1, 0 FROM audit_block),
+             numbered AS (SELECT *, sum(blocks) OVER (PARTITION BY partition ORDER BY log_index) AS block FROM entries)
+             SELECT coalesce(sum(torn), 0)::bigint FROM (
+                 SELECT sum(torn) AS torn FROM numbered LEFT JOIN audit_cut cut USING (partition)
+                 GROUP BY partition, block
+                 HAVING (block = 0 OR sum(surplus) < 0) AND min(log_index) > coalesce(max(cut.last_index), -1)
+             ) AS incomplete",
         )
         .fetch_one(self.connection().await?)
         .await

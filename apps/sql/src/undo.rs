@@ -1,6 +1,6 @@
 //! Undoes a partition's changes after a log index, for a restore that leaves them out. Runs in the caller's transaction.
 //!
-//! Only rows that those changes touched are rewritten, and only their keys are held in memory. Records come from the restored
+//! Spaces' entries and the rows that those changes touched are rewritten. Only the touched keys are held in memory. Records come from the restored
 //! state. Events and auctions are replayed from `changes`, which has times that the state lacks. If that history is incomplete,
 //! the new grid's pump is asked for a refill.
 
@@ -16,6 +16,7 @@ use data_pump::projections::rows::Rows as _;
 use data_pump::projections::statement_builder::InsertMode;
 use data_pump::projections::values::LoggedChange;
 use grid_core::{SLOT_COUNT, Slot};
+use processing_unit::units::spaces::ENTRY_TYPE;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -58,6 +59,13 @@ pub(crate) async fn revert_rows(
         .bind(kept)
         .execute(&mut *connection)
         .await?;
+    // A space without history leaves no changes to undo, so all entries are written again.
+    sqlx::query("DELETE FROM records WHERE partition = $1 AND version > $2 AND split_part(unit_source, '/', 2) = $3")
+        .bind(partition)
+        .bind(kept)
+        .bind(ENTRY_TYPE)
+        .execute(&mut *connection)
+        .await?;
     let mut touched = delete_touched(connection, partition, kept).await?;
     let mut rows = RowSets::default();
     let (mut slots, mut last_row) = (0..SLOT_COUNT, None);
@@ -65,7 +73,13 @@ pub(crate) async fn revert_rows(
         let page = match slots.next().and_then(Slot::new) {
             Some(slot) => state.domains().records(slot),
             None => match state.domains().units().next_rows(&mut last_row) {
-                Some(unit_rows) => unit_rows.into_iter().map(Record::from).collect(),
+                Some(unit_rows) => {
+                    let entries = unit_rows.iter().filter(|row| row.of.entity == ENTRY_TYPE);
+                    touched
+                        .records
+                        .extend(entries.map(|row| Record::from(row.clone()).key()));
+                    unit_rows.into_iter().map(Record::from).collect()
+                }
                 None => break,
             },
         };

@@ -158,6 +158,7 @@ pub async fn drop_changes(
     .execute(&mut *connection)
     .await?;
     for statement in [
+        "DELETE FROM space_history WHERE partition = $1 AND log_index > $2",
         "UPDATE dead_letter_dropped SET reason = 'left_out' WHERE partition = $1 AND log_index > $2 AND reason <> 'left_out'",
         "UPDATE pump_checkpoint SET parked = (SELECT count(*) FROM dead_letter WHERE partition = $1 AND log_index <= $2)
          WHERE partition = $1",

@@ -1,11 +1,13 @@
 //! Audit blocks. A block holds the hashes of the changes that one pump transaction wrote, and is chained to the previous block.
 //!
-//! A block lists every change of its log entries, including changes that the database rejected. A dead-lettered change therefore
+//! A block lists every audited change of its log entries, also those that the database rejected. A dead-lettered change therefore
 //! already has its position in the chain if it is written later. An entry is never split across blocks, so two small integers per
 //! entry locate all changes.
 //!
 //! A block without entries is a *gap*: the database has no changes for its log indexes, because the tables were refilled from the
 //! grid's memory. Gaps are chained and signed like other blocks, so they cannot be hidden or forged.
+
+use std::ops::Range;
 
 use uuid::Uuid;
 
@@ -60,7 +62,8 @@ read_by_name! {
         pub(crate) first_index: i64,
         pub(crate) last_index: i64,
         /// Two LEB128 integers per entry: the distance from the previous entry's index (from `first_index` for the first entry), and
-        /// the number of changes.
+        /// the number of changes. A run of changes that follows unaudited ones has four: the distance, 0, the number of
+/// skipped changes, and its own number.
         pub(crate) entries: Vec<u8>,
         /// The concatenated hashes of the changes.
         pub(crate) leaves: Vec<u8>,
@@ -74,22 +77,29 @@ impl Block {
         partition: i32,
         changes: impl Iterator<Item = AuditedChange<'a>>,
     ) -> Option<Self> {
-        let mut entries: Vec<(i64, u64)> = Vec::new();
+        let mut runs: Vec<(i64, Range<i32>)> = Vec::new();
         let mut leaves = Vec::new();
         for change in changes {
-            match entries.last_mut() {
-                Some((index, rows)) if *index == change.log_index => *rows += 1,
-                _ => entries.push((change.log_index, 1)),
+            match runs.last_mut() {
+                Some((index, run)) if (*index, run.end) == (change.log_index, change.seq) => {
+                    run.end += 1
+                }
+                _ => runs.push((change.log_index, change.seq..change.seq + 1)),
             }
             leaves.extend_from_slice(&change.leaf());
         }
-        let ((first_index, _), (last_index, _)) = (*entries.first()?, *entries.last()?);
-        let mut encoded = Vec::with_capacity(3 * entries.len());
-        let mut before = first_index;
-        for (index, rows) in entries {
+        let (first_index, last_index) = (runs.first()?.0, runs.last()?.0);
+        let mut encoded = Vec::with_capacity(3 * runs.len());
+        let (mut before, mut end) = (first_index, 0);
+        for (index, run) in runs {
             put_varint(&mut encoded, index.abs_diff(before));
-            put_varint(&mut encoded, rows);
-            before = index;
+            let skipped = run.start.abs_diff(if index == before { end } else { 0 });
+            if skipped > 0 {
+                put_varint(&mut encoded, 0);
+                put_varint(&mut encoded, u64::from(skipped));
+            }
+            put_varint(&mut encoded, run.len() as u64);
+            (before, end) = (index, run.end);
         }
         Some(Self {
             partition,
@@ -155,18 +165,27 @@ impl Block {
         }
         let mut positions = Vec::with_capacity(rows);
         let mut encoded = self.entries.as_slice();
-        let mut index = self.first_index;
+        let (mut index, mut end) = (self.first_index, 0_u64);
         while !encoded.is_empty() {
             let step = take_varint(&mut encoded)?;
-            let changes = take_varint(&mut encoded)?;
-            if changes == 0
-                || changes > (rows - positions.len()) as u64
-                || (step == 0) != positions.is_empty()
-            {
+            let (skipped, changes) = match take_varint(&mut encoded)? {
+                0 => (
+                    take_varint(&mut encoded).filter(|skipped| *skipped > 0)?,
+                    take_varint(&mut encoded)?,
+                ),
+                changes => (0, changes),
+            };
+            let is_in_order = match positions.is_empty() {
+                true => step == 0,
+                false => step > 0 || skipped > 0,
+            };
+            if changes == 0 || changes > (rows - positions.len()) as u64 || !is_in_order {
                 return None;
             }
             index = index.checked_add_unsigned(step)?;
-            for seq in 0..changes {
+            let start = skipped.checked_add(if step == 0 { end } else { 0 })?;
+            end = start.checked_add(changes)?;
+            for seq in start..end {
                 positions.push((index, i32::try_from(seq).ok()?));
             }
         }
@@ -197,12 +216,14 @@ mod tests {
         fn a_block_stores_the_positions_of_its_changes(
             steps in prop::collection::vec((1_i64..1 << 40, 1_i32..300), 1..40),
             first in 0_i64..1 << 40,
+            skipped in prop::collection::vec(0_i32..300, 0..200),
         ) {
             let mut index = first;
             let mut positions = Vec::new();
             for (step, rows) in steps {
                 index += step;
-                positions.extend((0..rows).map(|seq| (index, seq)));
+                let audited = (0..rows).filter(|seq| !skipped.contains(seq)).chain([rows]);
+                positions.extend(audited.map(|seq| (index, seq)));
             }
             let head = Head::genesis(Uuid::nil(), 3, 0);
             let changes = positions.iter().map(|(index, seq)| change_at(*index, *seq));

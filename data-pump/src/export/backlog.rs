@@ -1,5 +1,5 @@
 //! The exporter's fallback source: reads change events from the database once the log is truncated past them. They are in
-//! `changes`, or in the dead-letter tables with the reason `rejected` or `behind` (blocked by an earlier rejected change).
+//! `changes`, `space_history`, or the dead-letter tables with the reason `rejected` or `behind` (blocked by an earlier rejected change).
 //!
 //! A node reads one page at a time, over a connection of its own that it closes afterwards. The pump's connections stay free.
 
@@ -30,9 +30,9 @@ const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// A page's queries share one snapshot, because a retried dead letter moves between the tables.
 const SESSION: &str = "SET jit = off; BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
 
-/// The pump's checkpoint, and the index up to which changes may be missing: dropped for their age, or skipped by a table refill.
-const EXTENT: &str = "SELECT c.applied_index, greatest(c.filled_index, cut.last_index)
-     FROM pump_checkpoint c LEFT JOIN audit_cut cut USING (partition)
+/// The pump's checkpoint, and the index up to which changes may be missing: expired, never kept, or skipped by a table refill.
+const EXTENT: &str = "SELECT c.applied_index, greatest(c.filled_index, cut.last_index, gap.last_index)
+     FROM pump_checkpoint c LEFT JOIN audit_cut cut USING (partition) LEFT JOIN space_export_gaps gap USING (partition)
      WHERE c.partition = $1 AND c.grid_id = $2";
 
 /// Selects one page of changes. It skips dead letters of row conflicts, whose changes are also in `changes`.
@@ -41,6 +41,10 @@ const PAGE: &str = "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigi
           WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4
             AND (kind <> 'unit_stored' OR payload #>> '{Domain,Units,Space,is_exported}' = 'true')
             AND at >= to_timestamp($5::bigint / 1000)
+          ORDER BY log_index, seq LIMIT $6)
+         UNION ALL (SELECT log_index, seq, at, payload::text FROM space_history
+          WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4
+            AND payload #>> '{Domain,Units,Space,is_exported}' = 'true'
           ORDER BY log_index, seq LIMIT $6)
          UNION ALL SELECT log_index, seq, at, payload FROM dead_letter
          WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason IN ('rejected', 'behind')

@@ -4,5 +4,6 @@ pub mod binary;
 pub mod changes;
 pub mod records;
 pub mod rows;
+pub mod spaces;
 pub mod statement_builder;
 pub mod values;

@@ -1,5 +1,5 @@
 //! The periodic task that maintains the [monthly tables](crate::schema::months) of `changes`, and deletes expired rows from
-//! `served_requests` and the application's tables. It also records the database's size.
+//! `served_requests`, `space_history` and the application's tables. It also records the database's size.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use super::jobs::{DATABASE_FINDINGS, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
 use super::shared::PumpContext;
 use crate::audit::cut::AuditCutError;
 use crate::database::within;
+use crate::projections::spaces;
 use crate::schema::months::maintain_months;
 use crate::schema::sizes;
 
@@ -39,7 +40,7 @@ pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
     let task = async {
         loop {
             let mut pause = RETRY_INTERVAL;
-            match run_once(&shared).await {
+            match run_once(&shared, &job).await {
                 Ok(true) => {
                     job.succeeded();
                     pause = RUN_INTERVAL;
@@ -69,9 +70,25 @@ pub(super) async fn delete_old(
     Ok(())
 }
 
+/// Releases the connection after each batch, so that the writers keep their turn.
+async fn delete_expired_history(shared: &PumpContext, job: &Job) -> Result<(), AuditCutError> {
+    loop {
+        let mut lease = shared.connections.acquire().await?;
+        let has_more = within(RUN_TIMEOUT, spaces::delete_expired(&mut lease)).await?;
+        lease.release().await;
+        if !has_more {
+            return Ok(());
+        }
+        job.working();
+    }
+}
+
 /// Runs maintenance once. Returns false if the database answers, but has no schema yet.
-async fn run_once(shared: &PumpContext) -> Result<bool, AuditCutError> {
+async fn run_once(shared: &PumpContext, job: &Job) -> Result<bool, AuditCutError> {
     let has_schema = shared.has_schema();
+    if has_schema {
+        delete_expired_history(shared, job).await?;
+    }
     let mut lease = shared.connections.acquire().await?;
     if !has_schema {
         lease.release().await;

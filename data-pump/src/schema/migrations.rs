@@ -24,6 +24,7 @@ const PLATFORM: &[SqlFile] = sql_files!["migrations":
     "0027_audit_seams", // Lets a restored grid continue the audit trail of the original.
     "0035_units",
     "0039_destructive_acts",
+    "0040_space_history",
 ];
 
 pub fn migrator(application: &dyn SqlApplication) -> Migrator {

@@ -144,6 +144,9 @@ fn definitions(
     manifest: &Manifest,
     has_report_role: bool,
 ) -> Vec<(String, Definition)> {
+    if manifest.space.as_ref().is_some_and(|space| space.no_sql) {
+        return Vec::new();
+    }
     let mut wanted = Vec::new();
     for entity in &manifest.entities {
         for (name, collection, schema) in entity.views() {

@@ -7,6 +7,7 @@ use app_rules::domains::{DomainChange, Record};
 use app_rules::{Change, Named};
 use data_pump::projections::changes::ChangeRow;
 use data_pump::projections::records::RecordRow;
+use data_pump::projections::spaces;
 use data_pump::projections::values::{LoggedChange, json, version};
 use processing_unit::AnyChange;
 use uuid::Uuid;
@@ -25,6 +26,12 @@ pub fn plan(changes: &[LoggedChange<'_>]) -> RowSets {
     let mut rows = RowSets::default();
     rows.changes.reserve(changes.len());
     for placed in changes {
+        if rows
+            .spaces
+            .add(placed, &mut rows.changes, &mut rows.records)
+        {
+            continue;
+        }
         rows.changes.push(change_row(placed));
         project(&mut rows, placed);
     }
@@ -59,6 +66,9 @@ pub fn plan_record(rows: &mut RowSets, record: &Record, version: i64) {
 
 /// The change's row in the table `changes`.
 pub fn change_row(placed: &LoggedChange<'_>) -> ChangeRow {
+    if let Some(row) = spaces::change_row(placed) {
+        return row;
+    }
     ChangeRow::new(
         placed,
         kind_and_entity(placed.change),

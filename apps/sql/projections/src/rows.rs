@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use app_rules::auctions::auction::Estimate;
 use data_pump::projections::changes::ChangeRow;
 use data_pump::projections::records::RecordRows;
+use data_pump::projections::spaces::SpaceRows;
 use data_pump::projections::values::Millis;
 use uuid::Uuid;
 
@@ -42,6 +43,7 @@ pub struct RowSets {
     pub sold_and_ended: Vec<(TicketRow, TicketEnded)>,
     /// The current state of declared domains.
     pub records: RecordRows,
+    pub spaces: SpaceRows,
     pub postings: Vec<PostingRow>,
     /// By the table and the ID of the row.
     pub host_updates: BTreeMap<(HostedTable, Uuid), HostUpdate>,

@@ -59,6 +59,7 @@ impl Rows for RowSets {
                 applied.conflicts = found.into_iter().map(ticket_conflict).collect();
             }
             let records = records::write(connection, partition, &self.records).await?;
+            inserted += self.spaces.write(connection, partition, mode).await?;
             inserted += execute(connection, payments::postings(partition, self)).await?;
             let expected_updates = self.auction_updates.len()
                 + self.bid_withdrawals.len()

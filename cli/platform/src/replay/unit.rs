@@ -33,20 +33,22 @@ pub(crate) struct UnitHistory<W> {
     format: UnitFormat,
     out: W,
     lines: u64,
+    /// The value of a space's entry so far, which stored changes of its lease leave out.
+    value: Json,
 }
 
 fn canonical(json: &Json) -> String {
     canonical_json(json.as_str()).unwrap_or_else(|| json.as_str().to_owned())
 }
 
-fn change_as_json(logged: &Entry, change: &EntryChange) -> String {
+fn change_as_json(logged: &Entry, change: &EntryChange, value: &Json) -> String {
     let entry = &change.entry;
     format!(
         r#"{{"reason":"{}","key":{},"version":{},"value":{},"expires_at":{},"leased_until":{},"timestamp":{}}}"#,
         change.reason.name(),
         json!(entry.key),
         entry.version,
-        canonical(&entry.value),
+        canonical(value),
         json!(entry.expires_at.map(Moment)),
         json!(entry.leased_until.map(Moment)),
         logged.at.as_millis()
@@ -54,12 +56,13 @@ fn change_as_json(logged: &Entry, change: &EntryChange) -> String {
 }
 
 impl<W: Write> UnitHistory<W> {
-    pub(crate) const fn new(entity: Address, format: UnitFormat, out: W) -> Self {
+    pub(crate) fn new(entity: Address, format: UnitFormat, out: W) -> Self {
         Self {
             entity,
             format,
             out,
             lines: 0,
+            value: Json::null(),
         }
     }
 
@@ -91,7 +94,7 @@ impl<W: Write> UnitHistory<W> {
             parts.extend(time.map(|at| format!("{label} {}", time_format::full(at))));
         }
         if self.format == UnitFormat::PrivateText && !reason.removes() {
-            parts.push(canonical(&entry.value));
+            parts.push(canonical(&self.value));
         }
         parts.join("  ")
     }
@@ -131,7 +134,7 @@ impl<W: Write> UnitHistory<W> {
                 return was_sent.then(|| self.message(entry, seq, event));
             }
             (units::Change::Space(change), UnitFormat::Messages) => {
-                return Some(change_as_json(entry, change));
+                return Some(change_as_json(entry, change, &self.value));
             }
             (_, UnitFormat::Messages)
             | (units::Change::Activated(_) | units::Change::Deployed(_), _) => return None,
@@ -154,7 +157,15 @@ impl<W: Write> UnitHistory<W> {
 
 impl<W: Write> Renderer for UnitHistory<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
-        for (seq, change) in entry.changes.iter().filter(|_| is_shown) {
+        for (seq, change) in &entry.changes {
+            if let Some(units::Change::Space(change)) = change.as_unit_change()
+                && !change.lacks_value()
+            {
+                self.value.clone_from(&change.entry.value);
+            }
+            if !is_shown {
+                continue;
+            }
             let Some(line) = self.line(entry, *seq, &**change) else {
                 continue;
             };

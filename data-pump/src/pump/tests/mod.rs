@@ -3,6 +3,7 @@
 mod connections;
 pub(crate) mod fixtures;
 mod service_stats;
+mod spaces;
 mod template_cluster;
 pub(crate) mod units;
 
