@@ -30,7 +30,11 @@ async fn create_spaces(grid: &Grid, folder: &Path) {
     let schema = format!("--schema={}", file.display());
     grid.run(&["space", "create", "jobs", &schema, "--ttl=1h", "--export"])
         .done();
-    grid.run(&["space", "create", "large"]).done();
+    grid.run(&["space", "create", "large", "--history=none"])
+        .done();
+    grid.run(&["space", "create", "sessions", "--no-sql"])
+        .done();
+    write(grid, "sessions", "ada", json!("secret")).await;
     for number in 0..LARGE_ENTRIES {
         let value = json!("x".repeat(LARGE_VALUE_BYTES));
         write(grid, "large", &format!("{{one}}{number}"), value).await;
@@ -62,6 +66,14 @@ async fn views_are_typed_and_repaired(grid: &Grid, data_dir: &Path, version: u64
     await_rows(sql, count, &[&all]).await;
 }
 
+async fn only_jobs_have_left_rows(data_dir: &Path) {
+    let spaces =
+        "SELECT payload #>> '{Domain,Units,Space,space}' FROM changes WHERE kind = 'unit_stored'
+         UNION SELECT payload #>> '{Domain,Units,Space,space}' FROM space_history
+         UNION SELECT data #>> '{of,unit}' FROM records WHERE kind = 'unit_row'";
+    await_rows(&mut database(data_dir).await, spaces, &["(jobs)"]).await;
+}
+
 fn both_sources_replay_the_entry(data_dir: &Path) {
     let entry = format!("jobs/entry/{ODD_KEY}");
     let replay = |from| stdout_of(data_dir, &["replay", &entry, "--private", "--from", from]);
@@ -86,6 +98,10 @@ async fn check_restored(grid: &Grid, highest: &mut u64) {
         "{version} after {highest}"
     );
     *highest = version;
+    let sessions = grid
+        .get("/v1/space-queries?space=sessions", person(1))
+        .await;
+    assert_eq!(sessions["items"][0]["value"], "secret");
     let (mut count, mut after) = (0, String::new());
     loop {
         let page = grid
@@ -146,6 +162,7 @@ async fn entries_reach_sql_and_the_stream_and_no_restore_repeats_a_version() {
     until_checkpointed(&grid, &broker).await;
     broker.kill();
     let deletion = json!({"space": "jobs", "key": ODD_KEY});
+    grid.run(&["space", "alter", "jobs", "--history=7d"]).done();
     grid.post("/v1/space-deletes", person(1), deletion).await;
     let mut highest = write(&grid, "jobs", "lock", json!({})).await;
     grid.stop().await;
@@ -167,6 +184,7 @@ async fn entries_reach_sql_and_the_stream_and_no_restore_repeats_a_version() {
     assert!(grid.has_database());
     let views = "SELECT viewname FROM pg_views WHERE schemaname = 'spaces'";
     await_rows(&mut database(&path("from-sql")).await, views, &["(jobs)"]).await;
+    only_jobs_have_left_rows(&path("from-sql")).await;
     verify(&grid);
     grid.run(&["audit", "verify"]).done();
     grid.stop().await;

@@ -181,6 +181,30 @@ async fn await_completion(shared: &Shared, name: &str, epoch: u64) {
     }
 }
 
+fn check_retention(
+    shared: &Shared,
+    wanted: &Definition,
+    current: Option<&Description>,
+) -> Result<(), Failure> {
+    if (wanted.no_sql || wanted.history_days.is_some())
+        && shared.grid.client.feature_level() < processing_unit::LEVEL_LEASES
+    {
+        return Err(refused(
+            "limiting a space's history needs a newer feature level: upgrade every node, then run `grid upgrade finish`",
+        ));
+    }
+    // Unchanged entries would keep their rows, or never get any.
+    if current
+        .and_then(definition_of)
+        .is_some_and(|active| active.no_sql != wanted.no_sql)
+    {
+        return Err(refused(
+            "an existing space cannot enter or leave SQL: move its entries to a new one with `grid space export` and `import`",
+        ));
+    }
+    Ok(())
+}
+
 async fn plan_deployment(
     shared: &Shared,
     (name, action): (&str, &str),
@@ -197,6 +221,7 @@ async fn plan_deployment(
         Some(old) if old.schema == definition.schema => old.has_revised_formats,
         _ => definition.schema.is_some() && shared.grid.client.feature_level() >= LEVEL_LEASES,
     };
+    check_retention(shared, &definition, current)?;
     let prepared = run_blocking(move || definition.prepare(&space)).await?;
     let (release, manifest) = prepared.map_err(Failure::bad_request)?;
     let pending = current.and_then(|found| found.pending.as_ref());

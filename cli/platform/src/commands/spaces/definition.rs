@@ -46,6 +46,28 @@ pub(crate) struct Settings {
     /// Publish changes, with their values, through `grid export`
     #[arg(long)]
     export: bool,
+    /// Changes that SQL keeps: all (at first), none, or days such as 7d
+    #[arg(long, value_name = "TIME", value_parser = history)]
+    history: Option<History>,
+    /// Keep entries and history out of SQL; only at creation
+    #[arg(long)]
+    no_sql: bool,
+}
+
+/// See [`Definition::history_days`].
+#[derive(Clone, Copy, Debug)]
+struct History(Option<u16>);
+
+fn history(text: &str) -> Result<History, &'static str> {
+    match text {
+        "all" => Ok(History(None)),
+        "none" | "0" => Ok(History(Some(0))),
+        _ => text
+            .strip_suffix('d')
+            .and_then(|days| days.parse().ok())
+            .map(|days| History(Some(days)))
+            .ok_or("write all, none, or up to 65535 whole days, such as 7d"),
+    }
 }
 
 #[derive(Debug, Args)]
@@ -107,6 +129,14 @@ impl Settings {
         }
         definition.ttl_ms = self.ttl.or(definition.ttl_ms).filter(|ms| *ms > 0);
         definition.export |= self.export;
+        definition.no_sql |= self.no_sql;
+        if let Some(History(days)) = self.history {
+            if definition.no_sql && days != Some(0) {
+                let message = "a space outside SQL has no history: leave out --history";
+                return Err(Failure::Usage(message.to_owned()).into());
+            }
+            definition.history_days = days;
+        }
         if let Some(path) = &self.schema {
             definition.schema = Some(serde_json::from_str(read_json(path)?.as_str())?);
         }

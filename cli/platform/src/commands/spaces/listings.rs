@@ -3,7 +3,7 @@
 use cli_shared::context::Context;
 use cli_shared::output::{table, with_commas};
 use indicatif::HumanBytes;
-use processing_unit::units::spaces::Definition;
+use processing_unit::units::spaces::{Definition, Retention};
 use serde::{Deserialize, Serialize};
 
 use super::admin::{Described, SpaceName};
@@ -84,6 +84,13 @@ fn settings(found: &Described, definition: &Definition) -> String {
         .iter()
         .map(|fields| fields.join(","))
         .collect();
+    let view = format!("spaces.{}", found.space);
+    let (view, history) = match definition.retention() {
+        Retention::Audited => (view, "all".to_owned()),
+        Retention::Days(0) => (view, "none".to_owned()),
+        Retention::Days(days) => (view, format!("{days}d")),
+        Retention::NoSql => ("no".to_owned(), "none".to_owned()),
+    };
     let lines = [
         ("indexes", indexes.join("  ")),
         (
@@ -98,7 +105,8 @@ fn settings(found: &Described, definition: &Definition) -> String {
             "exported",
             if definition.export { "yes" } else { "no" }.to_owned(),
         ),
-        ("in SQL", format!("spaces.{}", found.space)),
+        ("in SQL", view),
+        ("history", history),
         (
             "schema",
             definition
