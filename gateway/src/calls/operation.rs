@@ -7,6 +7,7 @@
 //! The grid stores the *fingerprint* with the key, to detect an idempotency key that is reused for a different request.
 
 use bytes::Bytes;
+use futures_util::TryFutureExt as _;
 use grid::{CommandClass, EncodedCommand, REQUEST_LOG};
 use grid_core::PartitionId;
 use processing_unit::messages::{Command, Done, Issued, Rejection};
@@ -141,12 +142,23 @@ impl Operation {
     }
 
     /// Runs a platform command, such as one for a unit or a space, as opposed to a command of a built-in application.
-    pub(crate) async fn execute(
+    pub(crate) fn execute(
         self,
         grid: &Grid,
         by: Actor,
         command: Command,
-    ) -> Result<Done, Failure> {
+    ) -> impl Future<Output = Result<Done, Failure>> {
+        self.execute_or_replay(grid, by, command)
+            .map_ok(|(done, _)| done)
+    }
+
+    /// Like [`Self::execute`]. Also returns whether the reply was recorded for an earlier attempt.
+    pub(crate) async fn execute_or_replay(
+        self,
+        grid: &Grid,
+        by: Actor,
+        command: Command,
+    ) -> Result<(Done, bool), Failure> {
         // Commands are counted per entity; "other" is the entity's kind in those statistics.
         grid.command_counts.add(command.entity(by.user), "other");
         let body = grid
@@ -154,10 +166,13 @@ impl Operation {
             .command_body(&Envelope::new(Issued { by, command }));
         let command = self.with_body(body.ok());
         let executed = grid.client.execute_encoded(&command, grid.deadline());
-        let reply = executed.await.inspect_err(effects::observe)?.reply;
-        reply
+        let executed = executed.await.inspect_err(effects::observe)?;
+        let is_replayed = executed.replayed;
+        executed
+            .reply
             .into_content()
-            .inspect(|done| {
+            .map(|done| (done, is_replayed))
+            .inspect(|(done, _)| {
                 // A transient reply only asks for a retry. After any other, later errors must not claim that nothing was done.
                 if !matches!(done, Done::Units(reply) if reply.is_transient()) {
                     effects::record();

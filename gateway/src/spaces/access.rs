@@ -3,13 +3,14 @@
 //! The cached definition keeps forbidden commands out of the log. The partition checks the roles again.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use grid_core::{Cursor, PartitionId};
 use processing_unit::units::spaces::{
     self, Action, Code, Done, Edit, Found, Permission, Read, Rejection, Space,
 };
 use processing_unit::units::{self, Kind, Role, Roles};
-use processing_unit::{Actor, LEVEL_SPACES, UserId, messages};
+use processing_unit::{Actor, LEVEL_LEASES, LEVEL_SPACES, UserId, messages};
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -23,6 +24,9 @@ use crate::protocol::code::ErrorCode;
 use crate::quotas;
 use crate::shared::Shared;
 use crate::units::{CachedUnit, OutcomeLabel, identity, query, refresh_quotas};
+
+/// After a slower reply, a lease is confirmed before the client gets it.
+const SLOW_REPLY: Duration = Duration::from_secs(1);
 
 /// A space's current definition.
 pub(super) async fn fetch(
@@ -209,14 +213,81 @@ impl Access {
         key: Option<&str>,
         command: spaces::Command,
     ) -> Result<Done, Failure> {
+        let renewed = match &command.action {
+            Action::One(one) if matches!(one.edit, Edit::Renew { .. }) => {
+                Some(one.key.text.clone())
+            }
+            _ => None,
+        };
+        let started = Instant::now();
+        let (mut reply, is_replayed) = self.submit(shared, key, command).await?;
+        if is_replayed || started.elapsed() > SLOW_REPLY {
+            reply = Box::pin(self.without_ended_lease(shared, reply, renewed)).await?;
+        }
+        self.finish(shared, Kind::Command, reply)
+    }
+
+    /// Replaces a late reply whose lease has ended. `renewed` is the entry's key, if the command was a renewal.
+    ///
+    /// A take then finds nothing. It must not take again, since it may be an attempt that its client has abandoned.
+    async fn without_ended_lease(
+        &self,
+        shared: &Shared,
+        reply: spaces::Reply,
+        renewed: Option<String>,
+    ) -> Result<spaces::Reply, Failure> {
+        let (key, version, until) = match (&reply, &renewed) {
+            (Ok(Done::Taken(entry)), _) if entry.leased_until.is_some() => {
+                (&entry.key, entry.version, entry.leased_until)
+            }
+            (Ok(Done::One(written)), Some(key)) => (key, written.version, written.leased_until),
+            _ => return Ok(reply),
+        };
+        let has_ended = if shared.grid.client.feature_level() < LEVEL_LEASES {
+            until <= Some(now())
+        } else {
+            let action = Action::One(spaces::Operation {
+                key: spaces::Key::new(&self.space.name, key).map_err(Failure::bad_request)?,
+                condition: None,
+                edit: Edit::Confirm { version },
+                delay_ms: None,
+            });
+            let command = spaces::Command {
+                space: self.space.name.clone(),
+                caller: self.caller.clone(),
+                action,
+            };
+            match self.submit(shared, None, command).await?.0 {
+                Err(rejection) if rejection.code != Code::LeaseLost => return Ok(Err(rejection)),
+                confirmed => confirmed.is_err(),
+            }
+        };
+        Ok(match (has_ended, renewed) {
+            (false, _) => reply,
+            (true, None) => Ok(Done::Empty { will_retry: false }),
+            (true, Some(_)) => Err(Code::LeaseLost
+                .with("the lease has ended since this renewal: stop working on the entry")),
+        })
+    }
+
+    /// Also returns whether the reply was recorded for an earlier attempt.
+    async fn submit(
+        &self,
+        shared: &Shared,
+        key: Option<&str>,
+        command: spaces::Command,
+    ) -> Result<(spaces::Reply, bool), Failure> {
         let operation = self.operation(shared, key, &command)?;
         let (by, command) = (
             Actor::new(self.user, false),
             units::Command::Space(command).into(),
         );
-        match operation.execute(&shared.grid, by, command).await? {
-            messages::Done::Units(units::Reply::Space(reply)) => {
-                self.finish(shared, Kind::Command, reply)
+        match operation
+            .execute_or_replay(&shared.grid, by, command)
+            .await?
+        {
+            (messages::Done::Units(units::Reply::Space(reply)), is_replayed) => {
+                Ok((reply, is_replayed))
             }
             _ => Err(Failure::unexpected("a space's reply was expected")),
         }
@@ -241,6 +312,7 @@ impl Access {
                 key,
                 condition,
                 edit: Edit::Write { value, ttl_ms },
+                delay_ms: None,
             }) => {
                 let hash = xxh3_64(value.as_str().as_bytes());
                 operation.json(&(&key.text, condition, ttl_ms, hash))
@@ -252,7 +324,10 @@ impl Access {
             Action::One(one)
                 if matches!(
                     one.edit,
-                    Edit::Ack { .. } | Edit::Renew { .. } | Edit::Release { .. }
+                    Edit::Ack { .. }
+                        | Edit::Renew { .. }
+                        | Edit::Release { .. }
+                        | Edit::Confirm { .. }
                 ) =>
             {
                 operation.draining()

@@ -66,6 +66,7 @@ struct SpaceOperation {
     if_version: Option<u64>,
     version: Option<u64>,
     lease_ms: Option<u64>,
+    delay_ms: Option<u64>,
 }
 
 fn also_null<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<RawValue>>, D::Error> {
@@ -118,7 +119,7 @@ impl SpaceOperation {
         ];
         match unused.into_iter().find(|(_, is_given)| *is_given) {
             Some((name, _)) => Err(Failure::bad_request(format!("this `op` takes no `{name}`"))),
-            None => operation(space, &self.key, self.if_version, edit),
+            None => operation(space, &self.key, self.if_version, self.delay_ms, edit),
         }
     }
 }

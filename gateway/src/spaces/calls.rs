@@ -151,12 +151,14 @@ pub(super) fn operation(
     space: &str,
     key: &str,
     if_version: Option<u64>,
+    delay_ms: Option<u64>,
     edit: Edit,
 ) -> Result<Operation, Failure> {
     Ok(Operation {
         key: Key::new(space, key).map_err(Failure::bad_request)?,
         condition: if_version.map(|version| Precondition::OneOf(vec![version])),
         edit,
+        delay_ms: delay_ms.filter(|ms| *ms > 0),
     })
 }
 
@@ -173,10 +175,11 @@ async fn change<T: From<Written>>(
     context: &CallContext<'_>,
     permission: Permission,
     (space, key, if_version): (&str, &str, Option<u64>),
+    delay_ms: Option<u64>,
     edit: impl FnOnce() -> Result<Edit, Failure>,
 ) -> Result<T, Failure> {
     let access = Access::of(context.shared, &context.by.caller, space, permission, key).await?;
-    let action = Action::One(operation(space, key, if_version, edit()?)?);
+    let action = Action::One(operation(space, key, if_version, delay_ms, edit()?)?);
     written(
         access
             .execute(context.shared, context.by.key, action)
@@ -244,6 +247,8 @@ struct SpaceWrite {
     ttl_ms: Option<u64>,
     /// The version that the entry must have; 0 if it must be absent.
     if_version: Option<u64>,
+    /// How long the entry cannot be taken.
+    delay_ms: Option<u64>,
 }
 
 async fn write(
@@ -258,6 +263,7 @@ async fn write(
         &context,
         Permission::Write,
         (&sent.space, &sent.key, sent.if_version),
+        sent.delay_ms,
         edit,
     )
     .await
@@ -282,6 +288,7 @@ async fn delete(
         &context,
         Permission::Write,
         (&sent.space, &sent.key, sent.if_version),
+        None,
         edit,
     )
     .await
@@ -313,6 +320,7 @@ async fn patch(
         &context,
         Permission::Write,
         (&sent.space, &sent.key, sent.if_version),
+        None,
         edit,
     )
     .await
@@ -330,6 +338,8 @@ struct SpaceIncrement {
     by: Box<RawValue>,
     /// The lifetime, if the entry is new.
     ttl_ms: Option<u64>,
+    /// The version that the entry must have.
+    if_version: Option<u64>,
 }
 
 async fn increment(
@@ -342,7 +352,8 @@ async fn increment(
     change(
         &context,
         Permission::Write,
-        (&sent.space, &sent.key, None),
+        (&sent.space, &sent.key, sent.if_version),
+        None,
         edit,
     )
     .await
@@ -353,7 +364,7 @@ async fn increment(
 struct SpaceLeaseEnd {
     space: String,
     key: String,
-    /// The version that the take has returned.
+    /// The version from the take, or from the holder's latest write.
     version: u64,
 }
 
@@ -368,15 +379,27 @@ async fn ack(
         &context,
         Permission::Take,
         (&sent.space, &sent.key, None),
+        None,
         edit,
     )
     .await
 }
 
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SpaceRelease {
+    space: String,
+    key: String,
+    /// The version from the take, or from the holder's latest write.
+    version: u64,
+    /// How long the entry cannot be taken.
+    delay_ms: Option<u64>,
+}
+
 async fn release(
     context: CallContext<'_>,
     (): (),
-    sent: SpaceLeaseEnd,
+    sent: SpaceRelease,
 ) -> Result<SpaceLease, Failure> {
     let version = sent.version;
     let edit = || Ok(Edit::Release { version });
@@ -384,6 +407,7 @@ async fn release(
         &context,
         Permission::Take,
         (&sent.space, &sent.key, None),
+        sent.delay_ms,
         edit,
     )
     .await
@@ -394,7 +418,7 @@ async fn release(
 struct SpaceRenewal {
     space: String,
     key: String,
-    /// The version that the take has returned.
+    /// The version from the take, or from the holder's latest write.
     version: u64,
     /// The lease's length from now: 30,000 by default.
     lease_ms: Option<u64>,
@@ -411,6 +435,7 @@ async fn renew(
         &context,
         Permission::Take,
         (&sent.space, &sent.key, None),
+        None,
         edit,
     )
     .await

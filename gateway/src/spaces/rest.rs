@@ -119,11 +119,16 @@ impl Target {
         ))
     }
 
-    async fn change(&self, shared: &Shared, edit: Edit) -> Result<Written, Problem> {
+    async fn change(
+        &self,
+        shared: &Shared,
+        edit: Edit,
+        delay_ms: Option<u64>,
+    ) -> Result<Written, Problem> {
         let key = idempotency_key(&self.parts.headers)?;
         let action = Action::One(Operation {
             condition: condition_of(&self.parts.headers)?,
-            ..operation(&self.access.space.name, &self.key, None, edit)?
+            ..operation(&self.access.space.name, &self.key, None, delay_ms, edit)?
         });
         match self.access.execute(shared, key.as_deref(), action).await {
             Err(failure) if failure.name() == VERSION_CONFLICT => Err(Problem::other(problem(
@@ -227,9 +232,10 @@ async fn write(shared: SharedState, request: Request) -> HttpResult {
     #[serde(deny_unknown_fields)]
     struct WriteOptions {
         ttl_ms: Option<u64>,
+        delay_ms: Option<u64>,
     }
 
-    let WriteOptions { ttl_ms } = RawRequest::Query(request.uri()).read_with_hints()?;
+    let WriteOptions { ttl_ms, delay_ms } = RawRequest::Query(request.uri()).read_with_hints()?;
     let (target, body) = Target::of(&shared, request, Permission::Write).await?;
     let is_patch = target.parts.method == Method::PATCH;
     let kind = target.parts.headers.get(header::CONTENT_TYPE);
@@ -244,7 +250,7 @@ async fn write(shared: SharedState, request: Request) -> HttpResult {
         (patch, true) => Edit::Patch { patch, ttl_ms },
         (value, false) => Edit::Write { value, ttl_ms },
     };
-    let done = SpaceWritten::from(target.change(&shared, edit).await?);
+    let done = SpaceWritten::from(target.change(&shared, edit, delay_ms).await?);
     let mut response = if done.created {
         created(&done)?
     } else {
@@ -261,7 +267,7 @@ async fn delete(shared: SharedState, request: Request) -> HttpResult {
     }
     let (target, body) = Target::of(&shared, request, Permission::Write).await?;
     reject_body(body).await?;
-    match target.change(&shared, Edit::Delete).await?.existed {
+    match target.change(&shared, Edit::Delete, None).await?.existed {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
         false => Err(no_entry().into()),
     }

@@ -3,6 +3,8 @@
 //! A take over all partitions first reads each one's next entry, and sends its command to the best. If there is none, it waits in a
 //! [queue](crate::topics::take_queues) of this gateway. All attempts share the idempotency key, and the end of the wait never cancels a
 //! command.
+//!
+//! Takes that wait to lease one key are *ordered*: the gateway's first one registers with the partition, which serves the oldest.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,9 +14,10 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use grid::GridError;
 use grid_core::{Cursor, PartitionId};
+use processing_unit::LEVEL_LEASES;
 use processing_unit::units::limits::LEASE_MS_MAX;
 use processing_unit::units::spaces::{
-    Action, Done, Entry, Filter, Found, Key, Permission, Plan, Read, Source, Take, feed_key,
+    Action, Done, Entry, Filter, Found, Key, Permission, Plan, Read, Source, Take, Waiter, feed_key,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -44,6 +47,8 @@ const COMPARE_TIMEOUT: Duration = Duration::from_millis(250);
 /// A waiting take turns to the other partitions if one does not answer in this time.
 const PEEK_TIMEOUT: Duration = Duration::from_secs(2);
 const PEEK_RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// The pause of an ordered take that has yielded a free entry to an older one.
+const YIELD_PAUSE: Duration = Duration::from_millis(10);
 /// A shorter wait does not rely on the feed, which may lag behind the caller's own write.
 const FEED_LAG: Duration = Duration::from_secs(1);
 
@@ -144,6 +149,8 @@ struct Taker<'a> {
     sole_partition: Option<PartitionId>,
     lease_ms: Option<u64>,
     wait: Duration,
+    arrived: Instant,
+    is_ordered: bool,
 }
 
 impl<'a> Taker<'a> {
@@ -176,6 +183,9 @@ impl<'a> Taker<'a> {
             .as_ref()
             .map_or_else(|| filter.route(&sent.space), |key| Some(key.id));
         let (sole_partition, partitions) = partitions_of(shared.grid.layout, route);
+        let is_ordered = key.is_some()
+            && sent.lease_ms.is_some()
+            && shared.grid.client.feature_level() >= LEVEL_LEASES;
         let needs_lease = key.is_none() && sent.group.is_none();
         Ok(Self {
             shared,
@@ -187,13 +197,21 @@ impl<'a> Taker<'a> {
             sole_partition,
             lease_ms: sent.lease_ms.or(needs_lease.then_some(LEASE_MS)),
             wait: Duration::from_millis(sent.wait_ms.unwrap_or(0)),
+            arrived: Instant::now(),
+            is_ordered,
         })
     }
 
     fn queue_name(&self) -> Result<String, Failure> {
         let access = &self.access;
-        serde_json::to_string(&(&access.space.name, &self.key, &self.filter, &access.caller))
-            .map_err(|_| Failure::unexpected("a filter has no JSON"))
+        serde_json::to_string(&(
+            &access.space.name,
+            self.is_ordered,
+            &self.key,
+            &self.filter,
+            &access.caller,
+        ))
+        .map_err(|_| Failure::unexpected("a filter has no JSON"))
     }
 
     async fn take_now(&self) -> Result<Option<Entry>, Failure> {
@@ -210,7 +228,7 @@ impl<'a> Taker<'a> {
 
     async fn take_or_wait(&self) -> Result<Option<Entry>, Failure> {
         let _permit = WaitPermit::new(self.shared)?;
-        let deadline = Instant::now() + self.wait;
+        let deadline = self.arrived + self.wait;
         let name = self.queue_name()?;
         let existing_queue = self.shared.hub.take_queues.lock().find(&name);
         // Only a command finds the reply to an earlier try of this request.
@@ -234,7 +252,21 @@ impl<'a> Taker<'a> {
         if !is_idle && !is_incomplete {
             queue.record_empty_search();
         }
+        let waiter_id = self
+            .is_ordered
+            .then(|| self.shared.edge.rng.unique() as u64);
+        // An ordered take that has not seen the entry taken may have yielded it to a waiter that has gone.
+        let (mut place, mut may_be_free) = (None, self.is_ordered);
         loop {
+            let next_turn = async {
+                if self.is_ordered && place.is_none() {
+                    place = Some(queue.first_in_line.lock().await);
+                    queue.signals.raise(self.partitions[0]);
+                } else if may_be_free {
+                    sleep(YIELD_PAUSE).await;
+                }
+                self.until_available(&queue, &mut is_incomplete).await
+            };
             let turn = tokio::select! {
                 biased;
                 () = self.shared.tasks.closing.cancelled() => {
@@ -242,15 +274,16 @@ impl<'a> Taker<'a> {
                     return Err(Failure::retry_after(ErrorCode::Unavailable, text, self.shared.edge.rng.retry_after_ms()));
                 }
                 () = sleep_until(deadline) => break,
-                turn = self.until_available(&queue, &mut is_incomplete) => turn?,
+                turn = next_turn => turn?,
             };
-            if let Attempt::Final(entry) = self.send(turn.partition, true).await? {
+            may_be_free = self.is_ordered && !turn.is_empty();
+            if let Attempt::Final(entry) = self.send_as(waiter_id, turn.partition, true).await? {
                 return Ok(entry);
             }
         }
         // An abandoned try of this request may be waiting at another gateway. A last command returns the entry that it has
         // deleted, or records the miss, so that it deletes none later.
-        match is_incomplete || (recorded_in.is_some() && self.lease_ms.is_none()) {
+        match is_incomplete || may_be_free || (recorded_in.is_some() && self.lease_ms.is_none()) {
             true => Box::pin(self.take_now()).await,
             false => Ok(None),
         }
@@ -290,7 +323,7 @@ impl<'a> Taker<'a> {
         }))
     }
 
-    /// Waits for a turn in a partition that has an entry. Cancel safe.
+    /// Waits for a turn in a partition that has an entry. An ordered take uses every turn, to register. Cancel safe.
     async fn until_available<'q>(
         &self,
         queue: &'q TakerQueue,
@@ -306,7 +339,12 @@ impl<'a> Taker<'a> {
             };
             match timeout(PEEK_TIMEOUT, peek).await {
                 Ok(Ok(Some(_))) => return Ok(turn),
-                Ok(Ok(None)) => turn.found_empty(),
+                Ok(Ok(None)) => {
+                    turn.found_empty();
+                    if self.is_ordered {
+                        return Ok(turn);
+                    }
+                }
                 Ok(Err(failure)) if !is_transient(&failure) => return Err(failure),
                 _ => {
                     *is_incomplete = true;
@@ -399,6 +437,16 @@ impl<'a> Taker<'a> {
 
     /// Sends the take command. With `will_retry`, a miss is not stored under the idempotency key, so a later attempt can succeed.
     fn send(&self, partition: PartitionId, will_retry: bool) -> Pending<'_, Attempt> {
+        self.send_as(None, partition, will_retry)
+    }
+
+    /// With `waiter_id`, the partition keeps the take's place after a miss.
+    fn send_as(
+        &self,
+        waiter_id: Option<u64>,
+        partition: PartitionId,
+        will_retry: bool,
+    ) -> Pending<'_, Attempt> {
         Box::pin(async move {
             // A revocation closes WebSockets, but not a waiting HTTP request.
             if !self.wait.is_zero() && self.shared.identity.is_revoked(&self.by.caller) {
@@ -407,10 +455,17 @@ impl<'a> Taker<'a> {
                     "the session was revoked: sign in again",
                 ));
             }
+            let waited = self.arrived.elapsed();
+            let waiter = Waiter {
+                id: waiter_id,
+                waited_ms: waited.as_millis() as u32,
+                remaining_ms: self.wait.saturating_sub(waited).as_millis() as u32,
+            };
             let take = Take {
                 source: self.source(partition),
                 lease_ms: self.lease_ms,
                 will_retry,
+                waiter: (self.is_ordered && will_retry).then_some(waiter),
             };
             match self
                 .access

@@ -24,7 +24,7 @@ pub(crate) struct SpaceEntry {
     /// From this time on, the entry is absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) expires_at: Option<String>,
-    /// Until this time, it cannot be taken.
+    /// Until this time, it is leased or delayed, and cannot be taken.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) leased_until: Option<String>,
     /// How often it was leased.
@@ -116,14 +116,14 @@ impl From<Written> for SpaceWritten {
 /// The result of a delete or an acknowledgement.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct SpaceDeleted {
-    /// False if the entry was absent.
+    /// False if the entry was absent, or if an acknowledged entry stays because it contains new work.
     deleted: bool,
 }
 
 impl From<Written> for SpaceDeleted {
     fn from(written: Written) -> Self {
         Self {
-            deleted: written.existed,
+            deleted: written.existed && written.version == 0,
         }
     }
 }
@@ -132,7 +132,7 @@ impl From<Written> for SpaceDeleted {
 #[derive(Serialize, JsonSchema)]
 pub(super) struct SpaceLease {
     version: u64,
-    /// Absent after a release.
+    /// After a release: the end of the delay, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     leased_until: Option<String>,
 }
@@ -165,7 +165,7 @@ impl SpaceResult {
             }
             Edit::Delete | Edit::Ack { .. } => |done| Self::Deleted(done.into()),
             Edit::Renew { .. } | Edit::Release { .. } => |done| Self::Lease(done.into()),
-            Edit::Check => |_| Self::Checked {},
+            Edit::Check | Edit::Confirm { .. } => |_| Self::Checked {},
         }
     }
 }

@@ -57,7 +57,7 @@ impl WakeSignals {
         signals
     }
 
-    fn raise(&self, partition: PartitionId) {
+    pub(crate) fn raise(&self, partition: PartitionId) {
         if let Some(counts) = self.state.lock().partitions.get_mut(&partition) {
             counts.raised += 1;
             self.raised.notify_one();
@@ -137,6 +137,10 @@ impl Turn<'_> {
     pub(crate) fn found_empty(&mut self) {
         self.is_empty = true;
     }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.is_empty
+    }
 }
 
 impl Drop for Turn<'_> {
@@ -159,6 +163,8 @@ impl Drop for Turn<'_> {
 #[derive(Debug)]
 pub(crate) struct TakerQueue {
     pub(crate) signals: Arc<WakeSignals>,
+    /// Takers that lease one key hold this until they are served, so a lost race costs none its place.
+    pub(crate) first_in_line: AsyncMutex<()>,
     /// Keep the space's changes in each partition's filtered feed. Unrelated to the leases of entries.
     leases: BTreeMap<PartitionId, KeyLease>,
     searched_at: Mutex<Option<Instant>>,
@@ -174,6 +180,7 @@ impl TakerQueue {
         Self {
             signals,
             leases,
+            first_in_line: AsyncMutex::default(),
             searched_at: Mutex::default(),
             _registration: registration,
         }

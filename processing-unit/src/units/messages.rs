@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
-use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_SPACES, LEVEL_UNITS};
+use crate::feature_level::{
+    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_SPACES, LEVEL_UNITS,
+};
 use crate::ids::UserId;
 use crate::webhook::Webhook;
 
@@ -55,6 +57,7 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self {
+            Self::Space(command) if command.needs_leases() => LEVEL_LEASES,
             Self::Space(_) => LEVEL_SPACES,
             _ if self.needs_spaces() => LEVEL_SPACES,
             _ if self.needs_large_units() => LEVEL_LARGE_UNITS,

@@ -83,7 +83,7 @@ pub struct Entry {
     /// From this time on, the entry is absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
-    /// The end of the lease. Until then the entry cannot be taken.
+    /// The end of the lease or the delay. Until then the entry cannot be taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leased_until: Option<Timestamp>,
     /// The number of times that the entry was leased.
@@ -183,7 +183,7 @@ pub enum Reason {
     Renewed,
     /// The taker has ended the lease.
     Released,
-    /// The lease has run out.
+    /// The lease or the delay has run out.
     Lapsed,
     /// A delete.
     Deleted,

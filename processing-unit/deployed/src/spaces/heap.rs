@@ -10,6 +10,7 @@ use std::sync::Arc;
 use grid_core::{CowVec, Timestamp};
 use uuid::Uuid;
 
+use super::lease::Hold;
 use super::record::{Header, Record};
 use crate::json::Json;
 use crate::limits::ID_BYTES_MAX;
@@ -59,6 +60,8 @@ struct Block {
     text: String,
     /// Indexed by cell. The list is empty until the first long value.
     long_values: Vec<Option<Json>>,
+    /// Indexed by cell. The list is empty until the first hold that is not plain.
+    holds: Vec<Hold>,
 }
 
 impl Default for Block {
@@ -67,6 +70,7 @@ impl Default for Block {
             cells: [Cell::default(); BLOCK_CELLS],
             text: String::new(),
             long_values: Vec::new(),
+            holds: Vec::new(),
         }
     }
 }
@@ -148,6 +152,7 @@ impl Heap {
             expires_at: cell.expires_at,
             leased_until: cell.leased_until,
             deliveries: cell.deliveries,
+            hold: block.holds.get(at).copied().unwrap_or_default(),
         }
     }
 
@@ -192,6 +197,10 @@ impl Heap {
         match record.value.len() <= PACKED_VALUE_BYTES_MAX {
             true => block.set_texts(at, record.key, record.value, None),
             false => block.set_texts(at, record.key, "", Some(record.json())),
+        }
+        if header.hold != Hold::Plain || !block.holds.is_empty() {
+            block.holds.resize(BLOCK_CELLS, Hold::Plain);
+            block.holds[at] = header.hold;
         }
         block.cells[at] = Cell {
             id: record.id,

@@ -8,7 +8,7 @@ use grid_core::Timestamp;
 use super::definition::Space;
 use super::entry::Reason;
 use super::filter::{MAX_BYTE, prefix_range};
-use super::record::{Header, NEVER, Record};
+use super::record::{NEVER, Record};
 use super::table::{
     BYTES_PER_FUEL, CHANGE_FUEL, IndexCoverage, IndexTree, Mutation, StepContext, Table,
 };
@@ -92,10 +92,9 @@ impl Table {
                 .and_then(|(_, id)| self.get(*id));
             let mutation = match lapsed.or_else(|| self.first(predicate)) {
                 Some(record) if record.is_live(now) && !self.settings.is_dropped => {
-                    let header = Header {
-                        leased_until: Timestamp::ZERO,
-                        ..record.header
-                    };
+                    let header = record
+                        .header
+                        .available_from(record.header.not_before(), now);
                     Mutation::set_header(record, header, Reason::Lapsed)
                 }
                 Some(record) => Mutation::remove(record, reason, work.clock),

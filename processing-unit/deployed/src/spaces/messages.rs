@@ -58,6 +58,9 @@ pub struct Operation {
     pub condition: Option<Precondition>,
     /// The change.
     pub edit: Edit,
+    /// For a write or a release: how long the entry cannot be taken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delay_ms: Option<u64>,
 }
 
 /// A condition on an entry's version, which is 0 for an absent entry.
@@ -99,12 +102,14 @@ pub enum Edit {
     Delete,
     /// Only tests the operation's condition.
     Check,
-    /// Deletes the entry whose lease has this version.
+    /// Deletes the entry whose lease has this version, or releases it if it contains new work.
     Ack { version: u64 },
     /// Lets the lease end `lease_ms` from now. The version stays.
     Renew { version: u64, lease_ms: u64 },
     /// Ends the lease, and moves the entry to the back of the queue.
     Release { version: u64 },
+    /// Only tests that the lease still lasts.
+    Confirm { version: u64 },
 }
 
 /// A request for one entry that is not leased.
@@ -116,6 +121,20 @@ pub struct Take {
     pub lease_ms: Option<u64>,
     /// Whether the gateway may repeat the request under its idempotency key. If so, [`Done::Empty`] is not recorded.
     pub will_retry: bool,
+    /// Makes a take by key yield to those that have waited longer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiter: Option<Waiter>,
+}
+
+/// A take that waits at a gateway. It states durations, because the gateways' clocks differ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Waiter {
+    /// Set once the take is the first at its gateway. The partition then keeps its place.
+    pub id: Option<u64>,
+    /// The time since its arrival.
+    pub waited_ms: u32,
+    /// The time until it gives up.
+    pub remaining_ms: u32,
 }
 
 /// The candidates of a take in one partition.
@@ -156,6 +175,14 @@ impl Operation {
             _ if !(1..=ID_BYTES_MAX).contains(&self.key.text.len()) => {
                 Err(Code::BadRequest.with(format!("a key has 1 to {ID_BYTES_MAX} bytes")))
             }
+            _ if self.delay_ms > Some(TTL_MS_MAX) => Err(Code::BadRequest.with(format!(
+                "`delay_ms` is a duration of at most {TTL_MS_MAX} ms"
+            ))),
+            _ if self.delay_ms.is_some()
+                && !matches!(self.edit, Edit::Write { .. } | Edit::Release { .. }) =>
+            {
+                Err(Code::BadRequest.with("only a write or a release takes `delay_ms`"))
+            }
             Edit::Write { ttl_ms, .. }
             | Edit::Patch { ttl_ms, .. }
             | Edit::Increment { ttl_ms, .. }
@@ -182,6 +209,18 @@ impl Command {
             Action::One(operation) => operation.key.id,
             Action::Batch(all) => all.first().map_or_else(Uuid::nil, |first| first.key.id),
             Action::Take(take) => take.source.key(),
+        }
+    }
+
+    /// Whether builds below `LEVEL_LEASES` would misread the command's action.
+    #[must_use]
+    pub fn needs_leases(&self) -> bool {
+        let is_new =
+            |one: &Operation| one.delay_ms.is_some() || matches!(one.edit, Edit::Confirm { .. });
+        match &self.action {
+            Action::One(operation) => is_new(operation),
+            Action::Batch(all) => all.iter().any(is_new),
+            Action::Take(take) => take.waiter.is_some(),
         }
     }
 
@@ -238,7 +277,7 @@ pub enum Done {
 /// The result of an [`Operation`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Written {
-    /// The version afterwards; 0 if the entry is absent.
+    /// The version afterwards; 0 if the entry is absent. A renewal returns the version that it has named.
     pub version: u64,
     /// Whether the entry was there before.
     pub existed: bool,

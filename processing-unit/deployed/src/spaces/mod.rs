@@ -16,6 +16,7 @@ pub mod definition;
 mod entry;
 mod filter;
 mod heap;
+mod lease;
 mod maintenance;
 mod messages;
 mod partition;
@@ -29,6 +30,7 @@ mod tests;
 mod transaction;
 mod tree;
 mod values;
+mod waiters;
 
 pub use definition::{Access, Definition, ENTRY_TYPE, Permission, Space};
 pub use entry::{Entry, EntryChange, Key, Reason, feed_key, group_of};

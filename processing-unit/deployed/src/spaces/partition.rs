@@ -6,20 +6,32 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use grid_core::{CodecError, Slot, SlotMap, Timestamp, codec};
+use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::definition::Space;
 use super::entry::Entry;
 use super::heap::Heap;
+use super::lease::Hold;
 use super::record::Record;
 use super::retention::Retention;
 use super::table::{Clock, IndexCoverage, Settings, SlotRecords, Table};
+use super::waiters::Waiters;
 use crate::limits::ID_BYTES_MAX;
 
 /// The partition-wide state, which a snapshot stores in the home slot.
 type HomeState = (Clock, Vec<(String, Settings, Vec<IndexCoverage>)>);
 /// A slot's part of a snapshot, with the records of each space.
 type SlotSnapshot<'a, H> = (Option<H>, Vec<(&'a str, Vec<Record<'a>>)>);
+
+/// The state that `LEVEL_LEASES` adds to one space in a slot. Snapshots store this type by field position.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct LeaseSection {
+    space: String,
+    holds: Vec<(Uuid, Hold)>,
+    /// Only in the home slot.
+    waiters: Option<Waiters>,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Spaces {
@@ -95,6 +107,11 @@ impl Spaces {
         });
         SpacesView {
             home: (self.clock, settings.collect()),
+            waiters: self
+                .tables
+                .values()
+                .map(|table| table.waiters.clone())
+                .collect(),
             records: self
                 .tables
                 .values()
@@ -131,6 +148,22 @@ impl Spaces {
         Ok(rest)
     }
 
+    /// Follows [`Self::restore_slot`]. Returns the remaining bytes.
+    pub(crate) fn restore_leases<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+        let (sections, rest): (Vec<LeaseSection>, _) = codec::decode_prefix(bytes)?;
+        let orphan = || CodecError::Decode("a lease has no space or no entry".to_owned());
+        for section in sections {
+            let table = self.tables.get_mut(&section.space).ok_or_else(orphan)?;
+            for (id, hold) in section.holds {
+                table.restore_hold(id, hold).ok_or_else(orphan)?;
+            }
+            if let Some(waiters) = section.waiters {
+                table.waiters = waiters;
+            }
+        }
+        Ok(rest)
+    }
+
     pub(crate) fn check(&self, has_unit: impl Fn(&str) -> bool) -> Result<(), String> {
         let mut tables = self.tables.iter();
         match tables.find(|(name, table)| !has_unit(name) || !table.is_consistent(self.clock)) {
@@ -148,6 +181,8 @@ pub(crate) struct SpacesView {
     home: HomeState,
     /// For each space in `home`.
     records: Vec<(SlotMap<SlotRecords>, Heap)>,
+    /// For each space in `home`.
+    waiters: Vec<Waiters>,
 }
 
 impl SpacesView {
@@ -166,6 +201,30 @@ impl SpacesView {
                 .records
                 .iter()
                 .any(|(slots, _)| slots.get(slot).is_some())
+    }
+
+    /// Empty if the slot needs no newer format than that of `LEVEL_SPACES`.
+    pub(crate) fn lease_sections(&self, slot: Slot, is_home: bool) -> Vec<LeaseSection> {
+        let mut sections = Vec::new();
+        let spaces = self.home.1.iter().zip(&self.records).zip(&self.waiters);
+        for (((name, ..), (slots, heap)), waiters) in spaces {
+            let holds: Vec<_> = slots
+                .get(slot)
+                .into_iter()
+                .flat_map(|slot| slot.records.handles(heap, Bound::Unbounded))
+                .filter(|handle| heap.header(*handle).hold != Hold::Plain)
+                .map(|handle| (heap.get(handle).id, heap.header(handle).hold))
+                .collect();
+            let waiters = (is_home && !waiters.is_empty()).then(|| waiters.clone());
+            if !holds.is_empty() || waiters.is_some() {
+                sections.push(LeaseSection {
+                    space: name.clone(),
+                    holds,
+                    waiters,
+                });
+            }
+        }
+        sections
     }
 
     pub(crate) fn encode_slot(

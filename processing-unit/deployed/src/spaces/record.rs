@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::entry::Entry;
+use super::lease::Hold;
 use crate::json::Json;
 
 /// The expiry time of an entry without a TTL.
@@ -18,9 +19,12 @@ pub(super) struct Header {
     /// The entry's position in the queue for takes: the version at its creation or last release.
     pub(super) arrival: u64,
     pub(super) expires_at: Timestamp,
-    /// Zero without a lease.
+    /// Zero without a lease or a delay.
     pub(super) leased_until: Timestamp,
     pub(super) deliveries: u32,
+    /// Snapshots store it in a section of its own.
+    #[serde(skip)]
+    pub(super) hold: Hold,
 }
 
 impl Header {
@@ -28,8 +32,11 @@ impl Header {
         (self.expires_at != NEVER).then_some(self.expires_at)
     }
 
+    /// The end of the lease or the delay that keeps takes away at `now`.
     pub(super) fn lease(&self, now: Timestamp) -> Option<Timestamp> {
-        (now < self.leased_until).then_some(self.leased_until)
+        [self.leased_until, self.not_before()]
+            .into_iter()
+            .find(|end| now < *end)
     }
 
     /// Leaves out a lease that has ended by `now`.

@@ -41,7 +41,7 @@ pub enum Code {
     NotFound,
     /// The operation's condition does not hold.
     VersionConflict,
-    /// The lease has ended, or the entry has changed since.
+    /// The lease has ended, or has another version.
     LeaseLost,
     /// The value breaks the schema, cannot be indexed, or has no number to increment.
     InvalidValue,

@@ -13,9 +13,11 @@ use uuid::Uuid;
 use super::entry::{EntryChange, Reason, feed_key};
 use super::filter::{MAX_BYTE, position, prefix_range};
 use super::heap::{Directory, Handle, Heap};
+use super::lease::Hold;
 use super::record::{Header, NEVER, Record};
 use super::retention::Outputs;
 use super::tree::{Indexed, Item, Predicate, Summary, Tree};
+use super::waiters::Waiters;
 use crate::json::Json;
 use crate::ordering::{Index, extract};
 
@@ -51,6 +53,7 @@ impl Clock {
 pub(crate) struct StepContext<'a> {
     pub(crate) clock: &'a mut Clock,
     pub(crate) is_memory_full: bool,
+    pub(crate) has_leases: bool,
     pub(crate) emit: &'a mut dyn FnMut(EntryChange),
     pub(crate) fuel: u64,
 }
@@ -169,6 +172,7 @@ impl Mutation {
             expires_at: NEVER,
             leased_until: Timestamp::ZERO,
             deliveries: 0,
+            hold: Hold::Plain,
         };
         Self {
             id: record.id,
@@ -202,6 +206,7 @@ pub(crate) struct Table {
     pub(super) indexes: Vec<IndexTree>,
     /// The end of each lease, with the record's partition key.
     pub(super) leases: BTreeSet<(Timestamp, Uuid)>,
+    pub(super) waiters: Waiters,
     pub(super) len: u64,
     record_bytes: u64,
 }
@@ -280,6 +285,21 @@ impl Table {
     /// Stores a record without a change event.
     pub(super) fn restore(&mut self, record: Record<'_>) {
         self.set(record.id, self.find(record.id), Some(record));
+    }
+
+    /// Completes a restored record. Returns `None` if it is absent.
+    pub(super) fn restore_hold(&mut self, id: Uuid, hold: Hold) -> Option<()> {
+        let record = self.get(id)?;
+        let copy = Mutation::set_header(
+            record,
+            Header {
+                hold,
+                ..record.header
+            },
+            Reason::Written,
+        );
+        self.restore(copy.result()?);
+        Some(())
     }
 
     /// Applies a mutation, and emits its change event.

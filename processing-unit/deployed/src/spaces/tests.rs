@@ -106,6 +106,7 @@ fn packed_records_match_a_map_and_views_do_not_see_later_writes() {
             expires_at: Timestamp::from_millis(random_below(100)),
             leased_until: Timestamp::from_millis(random_below(2)),
             deliveries: 0,
+            hold: super::lease::Hold::Plain,
         };
         if step >= STEPS {
             stores.remove(step * 7 % KEYS);

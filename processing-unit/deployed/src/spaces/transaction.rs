@@ -6,7 +6,10 @@ use grid_core::{Slot, Timestamp};
 
 use super::definition::{Permission, Space};
 use super::entry::{Key, Reason};
-use super::messages::{Action, Caller, Command, Done, Edit, Operation, Reply, Take, Written};
+use super::lease::Hold;
+use super::messages::{
+    Action, Caller, Command, Done, Edit, Operation, Precondition, Reply, Source, Take, Written,
+};
 use super::reads::admit;
 use super::record::{Header, NEVER, Record};
 use super::rejection::{Code, Rejection};
@@ -26,6 +29,18 @@ impl Table {
         bytes_max: u64,
     ) -> Reply {
         command.check()?;
+        if let Action::Take(take) = &command.action
+            && let (Source::Key(key), Some(waiter)) = (&take.source, take.waiter)
+        {
+            admit(space, &command.caller, Permission::Take)?;
+            let now = work.clock.now;
+            let is_free = self.next_to_take(&take.source, now)?.is_some();
+            if !self.waiters.try_turn(key.id, waiter, is_free, now) {
+                return Ok(Done::Empty {
+                    will_retry: take.will_retry,
+                });
+            }
+        }
         let len = self.len;
         let mut transaction = Transaction {
             table: self,
@@ -83,15 +98,53 @@ fn leased(
     version: u64,
     now: Timestamp,
 ) -> Result<Record<'_>, Rejection> {
+    let is_held = record.is_some_and(|record| record.header.holder(now).is_some());
     let reason = match record {
         None => "no longer exists",
+        Some(record)
+            if record
+                .header
+                .holder(now)
+                .is_some_and(|held| held.contains(&version)) =>
+        {
+            return Ok(record);
+        }
         Some(record) if record.header.version != version => "has another version by now",
-        Some(record) if record.header.lease(now).is_none() => "is not leased any more",
-        Some(record) => return Ok(record),
+        Some(_) if is_held => "is leased under another version",
+        Some(_) => "is not leased any more",
     };
     Err(Code::LeaseLost.with(format!(
         "the entry {reason}: stop working on it, and renew future leases before they end"
     )))
+}
+
+/// The mutation's header with the holder, the delay and the lifetime that apply from `LEVEL_LEASES`.
+fn with_hold(
+    operation: &Operation,
+    old: Option<Header>,
+    mutation: &Mutation,
+    now: Timestamp,
+) -> Result<Header, Rejection> {
+    let requested = operation.delay_ms.map_or(Timestamp::ZERO, |ms| now + ms);
+    let not_before = match operation.edit {
+        Edit::Write { .. } => requested,
+        _ => requested.max(old.map_or(Timestamp::ZERO, |old| old.not_before())),
+    };
+    let names_version = matches!(operation.condition, Some(Precondition::OneOf(_)));
+    let header = match mutation.reason {
+        Reason::Written => mutation
+            .header
+            .after_write(old, names_version, not_before, now),
+        Reason::Released => mutation.header.available_from(not_before, now),
+        Reason::Renewed => mutation.header.outlasting_lease(),
+        _ => mutation.header,
+    };
+    if header.expires_at <= not_before {
+        return Err(Code::BadRequest.with(
+            "the entry would expire during its delay: shorten `delay_ms`, or raise `ttl_ms`",
+        ));
+    }
+    Ok(header)
 }
 
 impl Transaction<'_, '_> {
@@ -100,9 +153,12 @@ impl Transaction<'_, '_> {
             key,
             condition,
             edit,
+            ..
         } = operation;
         let permission = match edit {
-            Edit::Ack { .. } | Edit::Renew { .. } | Edit::Release { .. } => Permission::Take,
+            Edit::Ack { .. } | Edit::Renew { .. } | Edit::Release { .. } | Edit::Confirm { .. } => {
+                Permission::Take
+            }
             _ => Permission::Write,
         };
         admit(self.space, self.caller, permission)?;
@@ -131,7 +187,12 @@ impl Transaction<'_, '_> {
             return Err(conflict(version));
         }
         let mut number = None;
-        let mutation = self.edit(key, old, edit, &mut number)?;
+        let mut mutation = self.edit(key, old, edit, &mut number)?;
+        if self.work.has_leases
+            && let Some(mutation) = &mut mutation
+        {
+            mutation.header = with_hold(operation, old.map(|old| old.header), mutation, now)?;
+        }
         let header = mutation
             .as_ref()
             .map_or(old, Mutation::result)
@@ -142,7 +203,11 @@ impl Transaction<'_, '_> {
             self.mutations.push(mutation);
         }
         Ok(Written {
-            version: header.map_or(0, |header| header.version),
+            version: match edit {
+                // The entry's own version may be that of new work, which does not prove the lease.
+                Edit::Renew { version, .. } => *version,
+                _ => header.map_or(0, |header| header.version),
+            },
             existed: old.is_some(),
             expires_at: header.and_then(|header| header.expiry()),
             leased_until: header.and_then(|header| header.lease(now)),
@@ -199,11 +264,11 @@ impl Transaction<'_, '_> {
                 return Ok(old.map(|old| Mutation::remove(old, Reason::Deleted, self.work.clock)));
             }
             Edit::Check => return Ok(None),
-            Edit::Ack { version } => Mutation::remove(
-                leased(old, *version, now)?,
-                Reason::Acknowledged,
-                self.work.clock,
-            ),
+            Edit::Confirm { version } => return leased(old, *version, now).map(|_| None),
+            Edit::Ack { version } => match leased(old, *version, now)? {
+                old if old.header.has_new_work() => self.requeue(old, 0),
+                old => Mutation::remove(old, Reason::Acknowledged, self.work.clock),
+            },
             Edit::Renew { version, lease_ms } => {
                 let old = leased(old, *version, now)?;
                 let header = Header {
@@ -214,16 +279,21 @@ impl Transaction<'_, '_> {
             }
             Edit::Release { version } => {
                 let old = leased(old, *version, now)?;
-                let version = self.work.clock.next_version();
-                let header = Header {
-                    version,
-                    arrival: version,
-                    leased_until: Timestamp::ZERO,
-                    ..old.header
-                };
-                Mutation::set_header(old, header, Reason::Released)
+                self.requeue(old, old.header.deliveries)
             }
         }))
+    }
+
+    fn requeue(&mut self, old: Record<'_>, deliveries: u32) -> Mutation {
+        let version = self.work.clock.next_version();
+        let header = Header {
+            version,
+            arrival: version,
+            leased_until: Timestamp::ZERO,
+            deliveries,
+            ..old.header
+        };
+        Mutation::set_header(old, header, Reason::Released)
     }
 
     fn write(
@@ -268,6 +338,7 @@ impl Transaction<'_, '_> {
                 .and_then(|old| old.lease(self.work.clock.now))
                 .unwrap_or_default(),
             deliveries: old.map_or(0, |old| old.deliveries),
+            hold: Hold::Plain,
         };
         Ok(Mutation {
             id: key.id,
@@ -289,12 +360,16 @@ impl Transaction<'_, '_> {
         let mutation = match take.lease_ms {
             None => Mutation::remove(record, Reason::Taken, self.work.clock),
             Some(lease_ms) => {
-                let header = Header {
+                let mut header = Header {
                     version: self.work.clock.next_version(),
                     leased_until: now + lease_ms,
                     deliveries: record.header.deliveries.saturating_add(1),
+                    hold: Hold::Plain,
                     ..record.header
                 };
+                if self.work.has_leases {
+                    header = header.outlasting_lease();
+                }
                 Mutation::set_header(record, header, Reason::Leased)
             }
         };

@@ -60,6 +60,8 @@ pub trait Entry {
     fn has_fault_isolation(&self) -> bool;
     /// Whether the entry's feature level is at least `LEVEL_LARGE_UNITS`, which adds large entities and module interface 2.
     fn has_large_units(&self) -> bool;
+    /// Whether the entry's feature level is at least `LEVEL_LEASES`, which changes the rules of spaces.
+    fn has_leases(&self) -> bool;
     /// Whether work that adds data must be rejected or wait.
     fn is_memory_full(&self) -> bool;
     /// The entry's next random number.

@@ -2,7 +2,7 @@
 //!
 //! Format 2 appends the state that `LEVEL_FAULT_ISOLATION` has added. A slot without any keeps format 1, which older builds read.
 //! Format 3 likewise appends that of `LEVEL_LARGE_UNITS`: further fields of the units, the entities that format 1 cannot hold, and
-//! the remains of deleted entities. Format 4 appends the spaces of `LEVEL_SPACES`.
+//! the remains of deleted entities. Format 4 appends the spaces of `LEVEL_SPACES`, and format 5 their state of `LEVEL_LEASES`.
 //!
 //! A partition's *home* key selects the slot that stores its partition-wide state. *Remains* are the data of a deleted entity
 //! that is not freed yet.
@@ -28,6 +28,7 @@ const FORMAT_FIRST: u16 = 1;
 const FORMAT_BACKLOGS: u16 = 2;
 const FORMAT_LARGE_UNITS: u16 = 3;
 const FORMAT_SPACES: u16 = 4;
+const FORMAT_LEASES: u16 = 5;
 
 /// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
 type BacklogSection = (
@@ -126,10 +127,12 @@ impl View {
             failed.filter_map(move |(id, timer)| Some((entity.address(*key), id, timer.error?)))
         });
         let errors: Vec<_> = errors.collect();
+        let leases = self.spaces.lease_sections(slot, registry.is_some());
         let format = match (
             extensions.len() + extended.len() + remains.len(),
             backlogs.len() + errors.len(),
         ) {
+            _ if !leases.is_empty() => FORMAT_LEASES,
             _ if self.spaces.has(slot, registry.is_some()) => FORMAT_SPACES,
             (0, 0) => FORMAT_FIRST,
             (0, _) => FORMAT_BACKLOGS,
@@ -151,8 +154,11 @@ impl View {
                     .try_for_each(|(key, entity)| entity.encode_cells(**key, out))?;
             }
         }
-        if format == FORMAT_SPACES {
+        if format >= FORMAT_SPACES {
             self.spaces.encode_slot(slot, registry.is_some(), out)?;
+        }
+        if format >= FORMAT_LEASES {
+            codec::encode_into(&leases, out)?;
         }
         Ok(())
     }
@@ -175,10 +181,10 @@ impl Units {
     /// If [`View::encode_slot`] has not written the bytes.
     pub fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let (found, rest) = codec::decode_prefix(bytes)?;
-        if !(FORMAT_FIRST..=FORMAT_SPACES).contains(&found) {
+        if !(FORMAT_FIRST..=FORMAT_LEASES).contains(&found) {
             return Err(CodecError::Version {
                 found,
-                supported: FORMAT_SPACES,
+                supported: FORMAT_LEASES,
             });
         }
         let (registry, mut rest): (Option<Registry>, _) = codec::decode_prefix(rest)?;
@@ -201,8 +207,11 @@ impl Units {
             live.extend(decode_entities(&mut rest, Entity::decode_cells)?);
             remains = decode_entities(&mut rest, Entity::decode_cells)?;
         }
-        if found == FORMAT_SPACES {
+        if found >= FORMAT_SPACES {
             rest = self.spaces.restore_slot(rest)?;
+        }
+        if found >= FORMAT_LEASES {
+            rest = self.spaces.restore_leases(rest)?;
         }
         self.entities.restore(live, remains);
         let orphan = || CodecError::Decode("appended state has no unit or timer".to_owned());

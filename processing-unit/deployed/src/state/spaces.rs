@@ -67,6 +67,7 @@ impl UnitContext<'_> {
         let mut work = StepContext {
             clock,
             is_memory_full: self.entry.is_memory_full(),
+            has_leases: self.entry.has_leases(),
             emit: &mut |change| self.entry.emit(Change::Space(change)),
             fuel: 0,
         };

@@ -1,6 +1,7 @@
 //! Tests of spaces, and the requests that a gateway would send to the space `jobs`.
 
 mod bounds;
+mod leases;
 mod model;
 mod operations;
 
@@ -67,6 +68,7 @@ fn operation(text: &str, edit: Edit) -> Operation {
         key: key(text),
         condition: None,
         edit,
+        delay_ms: None,
     }
 }
 
@@ -130,6 +132,7 @@ impl Grid {
                 source,
                 lease_ms,
                 will_retry: false,
+                waiter: None,
             }),
         ) {
             Ok(Done::Taken(entry)) => Some(*entry),

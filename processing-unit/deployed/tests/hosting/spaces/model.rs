@@ -38,13 +38,23 @@ const FILTERS: [Case; 6] = [
 
 #[derive(Clone, Debug)]
 enum Verb {
-    Write(Fields, Option<u64>),
+    /// With a lifetime and a delay.
+    Write(Fields, Option<u64>, Option<u64>),
     SetB(Option<i64>),
     AddToB,
     Delete,
     Ack,
     Renew,
-    Release,
+    Release(Option<u64>),
+}
+
+impl Verb {
+    const fn delay_ms(&self) -> Option<u64> {
+        match *self {
+            Self::Write(_, _, delay_ms) | Self::Release(delay_ms) => delay_ms,
+            _ => None,
+        }
+    }
 }
 
 /// A key, a verb, and whether the condition holds, if there is one.
@@ -68,9 +78,10 @@ fn step() -> impl Strategy<Value = Step> {
     let ms = |from| (from..20_u64).prop_map(|tens| 10 * tens);
     let request = |keys| {
         let verb = prop_oneof![
-            4 => ([field(), field()], prop::option::of(ms(0))).prop_map(|(fields, ttl_ms)| Verb::Write(fields, ttl_ms)),
+            4 => ([field(), field()], prop::option::of(ms(0)), prop::option::weighted(0.2, ms(1)))
+                .prop_map(|(fields, ttl_ms, delay_ms)| Verb::Write(fields, ttl_ms, delay_ms)),
             1 => field().prop_map(Verb::SetB),
-            5 => prop::sample::select(vec![Verb::AddToB, Verb::Delete, Verb::Ack, Verb::Renew, Verb::Release]),
+            5 => prop::sample::select(vec![Verb::AddToB, Verb::Delete, Verb::Ack, Verb::Renew, Verb::Release(None), Verb::Release(Some(50))]),
         ];
         (0..keys, verb, prop::option::weighted(0.2, any::<bool>()))
     };
@@ -92,6 +103,9 @@ struct Stored {
     expires_at: Option<Timestamp>,
     leased_until: Option<Timestamp>,
     deliveries: u32,
+    /// The versions of the last take, and of its holder's latest write.
+    held: [u64; 2],
+    delayed_until: Option<Timestamp>,
 }
 
 fn text([a, b]: Fields) -> String {
@@ -119,6 +133,7 @@ impl Model {
             expires_at,
             leased_until,
             deliveries,
+            delayed_until,
             ..
         } = self.entries[&key];
         Entry {
@@ -126,7 +141,7 @@ impl Model {
             value: json(&text(fields)),
             version,
             expires_at,
-            leased_until,
+            leased_until: leased_until.or(delayed_until),
             deliveries,
         }
     }
@@ -140,9 +155,10 @@ impl Model {
     }
 
     fn operation(&self, (key, verb, holds): &Request) -> Operation {
-        let version = self.entries.get(key).map_or(0, |stored| stored.version);
+        let seen = self.entries.get(key).copied().unwrap_or_default();
+        let version = seen.held[key % 2];
         let edit = match *verb {
-            Verb::Write(fields, ttl_ms) => write(&text(fields), ttl_ms),
+            Verb::Write(fields, ttl_ms, _) => write(&text(fields), ttl_ms),
             Verb::SetB(b) => patch(&serde_json::json!({"b": b}).to_string()),
             Verb::AddToB => increment(Some("b"), "1"),
             Verb::Delete => Edit::Delete,
@@ -151,22 +167,23 @@ impl Model {
                 version,
                 lease_ms: 150,
             },
-            Verb::Release => Edit::Release { version },
+            Verb::Release(_) => Edit::Release { version },
         };
         let condition =
-            holds.map(|holds| Precondition::OneOf(vec![if holds { version } else { 1 }]));
+            holds.map(|holds| Precondition::OneOf(vec![if holds { seen.version } else { 1 }]));
         Operation {
             key: KEYS[*key].clone(),
             condition,
             edit,
+            delay_ms: verb.delay_ms(),
         }
     }
 
-    /// `seen` is the version that the request names, and `issued` the one in its reply.
+    /// `seen` is the entry whose versions the request names, and `issued` the version in its reply.
     fn edit(
         &mut self,
         (key, verb, holds): &Request,
-        (seen, issued): (u64, Option<u64>),
+        (seen, issued): (Stored, Option<u64>),
         now: Timestamp,
     ) -> Result<(), Code> {
         let old = self.entries.remove(key);
@@ -175,17 +192,21 @@ impl Model {
             ..Stored::default()
         });
         match *verb {
-            _ if holds.is_some_and(|holds| !holds || seen != new.version) => {
+            _ if holds.is_some_and(|holds| !holds || seen.version != new.version) => {
                 return Err(Code::VersionConflict);
             }
             Verb::SetB(_) if old.is_none() => return Err(Code::NotFound),
-            Verb::Ack | Verb::Renew | Verb::Release
-                if new.leased_until.is_none() || seen != new.version =>
+            Verb::Ack | Verb::Renew | Verb::Release(_)
+                if new.leased_until.is_none() || !new.held.contains(&seen.held[key % 2]) =>
             {
                 return Err(Code::LeaseLost);
             }
+            Verb::Ack if new.held[1] != new.version => {
+                (new.leased_until, new.deliveries) = (None, 0)
+            }
             Verb::Delete | Verb::Ack => return Ok(()),
-            Verb::Write(fields, ttl_ms) => {
+            Verb::Write(fields, ttl_ms, _) => {
+                new.delayed_until = None;
                 (new.fields, new.expires_at) = (
                     fields,
                     (ttl_ms != Some(0)).then(|| now + ttl_ms.unwrap_or(500)),
@@ -194,12 +215,21 @@ impl Model {
             Verb::SetB(b) => new.fields[1] = b,
             Verb::AddToB => *new.fields[1].get_or_insert(0) += 1,
             Verb::Renew => new.leased_until = Some(now + 150),
-            Verb::Release => new.leased_until = None,
+            Verb::Release(_) => new.leased_until = None,
         }
+        new.delayed_until = new.delayed_until.max(verb.delay_ms().map(|ms| now + ms));
+        new.expires_at = new.expires_at.and(new.expires_at.max(new.leased_until));
+        if new.expires_at.is_some() && new.expires_at <= new.delayed_until {
+            return Err(Code::BadRequest);
+        }
+        let is_holder = holds.is_some() && new.held[1] == new.version;
         if !matches!(verb, Verb::Renew) {
             new.version = self.record_version(*key, issued);
+            if is_holder {
+                new.held[1] = new.version;
+            }
         }
-        if old.is_none() || matches!(verb, Verb::Release) {
+        if old.is_none() || matches!(verb, Verb::Release(_) | Verb::Ack) {
             new.arrival = new.version;
         }
         self.entries.insert(*key, new);
@@ -220,10 +250,7 @@ impl Model {
                 written
                     .is_none_or(|written| written.existed == next.entries.contains_key(&request.0))
             );
-            let seen = self
-                .entries
-                .get(&request.0)
-                .map_or(0, |stored| stored.version);
+            let seen = self.entries.get(&request.0).copied().unwrap_or_default();
             next.edit(
                 request,
                 (seen, written.map(|written| written.version)),
@@ -262,6 +289,8 @@ impl Model {
             let stored = self.entries.get_mut(&key).unwrap();
             (stored.version, stored.leased_until) = (version, Some(grid.now + lease_ms));
             stored.deliveries += 1;
+            stored.held = [version; 2];
+            stored.expires_at = stored.expires_at.map(|end| end.max(grid.now + lease_ms));
         }
         assert_eq!(taken, expected.map(|key| self.entry(key)));
         self.entries
@@ -331,9 +360,9 @@ impl Model {
 
     fn run(&mut self, grid: &mut Grid, step: Step) {
         let is_free = |key: &usize| {
-            self.entries
-                .get(key)
-                .is_some_and(|stored| stored.leased_until.is_none())
+            self.entries.get(key).is_some_and(|stored| {
+                stored.leased_until.is_none() && stored.delayed_until.is_none()
+            })
         };
         match step {
             Step::Batch(requests) => self.batch(grid, &requests),
@@ -358,6 +387,7 @@ impl Model {
                 grid.now = grid.now + ms;
                 self.entries.retain(|_, stored| {
                     stored.leased_until.take_if(|end| *end <= grid.now);
+                    stored.delayed_until.take_if(|end| *end <= grid.now);
                     stored.expires_at.is_none_or(|end| grid.now < end)
                 });
             }

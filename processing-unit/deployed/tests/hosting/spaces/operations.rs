@@ -93,6 +93,7 @@ fn bad_input_changes_nothing() {
                 source,
                 lease_ms: None,
                 will_retry: false,
+                waiter: None,
             }),
             Code::BadRequest,
         ),
@@ -238,6 +239,7 @@ fn each_permission_admits_only_its_operations() {
             source: in_group("{}"),
             lease_ms: None,
             will_retry: false,
+            waiter: None,
         };
         [
             code(grid.read_as(caller(), false, Read::Entry(key("k").id))),
