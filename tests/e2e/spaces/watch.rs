@@ -234,6 +234,20 @@ async fn takes_find_every_match_and_survive_retries_and_dead_takers(grid: &Grid)
     retry.send(&by_key).await;
     assert_eq!(retry.next().await, taken);
 
+    // A recorded reply is repeated only while its lease lasts.
+    write(grid, "jobs", "lock", json!(0)).await;
+    let mut lock = waiting_take("jobs");
+    (lock["key"], lock["data"]["key"]) = (json!("lease-once"), json!("lock"));
+    retry.send(&lock).await;
+    let leased = retry.next().await;
+    retry.send(&lock).await;
+    assert_eq!(retry.next().await, leased);
+    let ack =
+        json!({"space": "jobs", "key": "lock", "version": leased["data"]["entry"]["version"]});
+    grid.post("/v1/space-acks", person(1), ack).await;
+    retry.send(&lock).await;
+    assert_eq!(retry.next().await["data"].get("entry"), Some(&Value::Null));
+
     write(grid, "jobs", "abandoned", json!(8)).await;
     grid.post(
         "/v1/space-takes",

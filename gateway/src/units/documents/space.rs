@@ -37,13 +37,14 @@ fn entry_operations(value: &Value, written: &Value) -> Value {
     let options = [
         parameter("IdempotencyKey"),
         typed_parameter("query", "ttl_ms", "integer"),
+        typed_parameter("query", "delay_ms", "integer"),
     ];
     let replies = [("200", Some(written)), ("201", Some(written))];
     let mut methods = json!({
         "parameters": [typed_parameter("path", "key", "string"), typed_parameter("header", "If-Match", "string"), typed_parameter("header", "If-None-Match", "string")],
         "get": operation("read", "Read a value. Its version is the ETag.", &stale, &[("200", Some(value)), ("304", None)]),
         "put": operation("write", "Write a value.", &options, &replies),
-        "patch": operation("patch", "Merge a patch into a value.", &options, &replies[..1]),
+        "patch": operation("patch", "Merge a patch into a value.", &options[..2], &replies[..1]),
         "delete": operation("delete", "Delete an entry.", &options[..1], &[("204", None)]),
     });
     methods["put"]["requestBody"] = json!({"required": true, "content": content(value)});

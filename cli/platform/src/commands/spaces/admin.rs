@@ -62,6 +62,8 @@ pub(super) struct Operation {
     pub(super) ttl_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) if_version: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) delay_ms: Option<u64>,
 }
 
 /// The rejection in an operation's result.

@@ -57,6 +57,9 @@ pub(crate) struct PutArgs {
     /// Lifetime, such as 30m; 0 for no expiry [default: the space's]
     #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
     ttl: Option<u64>,
+    /// Time until the entry can be taken, such as 5m
+    #[arg(long, value_name = "TIME", value_parser = lifetime_ms)]
+    delay: Option<u64>,
 }
 
 #[derive(Debug, Args)]
@@ -115,6 +118,7 @@ impl Target {
         api: &Api,
         value: Option<Json>,
         ttl_ms: Option<u64>,
+        delay_ms: Option<u64>,
     ) -> anyhow::Result<Value> {
         let op = if value.is_some() { "write" } else { "delete" };
         let operation = Operation {
@@ -123,6 +127,7 @@ impl Target {
             value,
             ttl_ms,
             if_version: self.if_version,
+            delay_ms,
         };
         let result = self
             .entry
@@ -150,7 +155,7 @@ pub(super) async fn put(context: &Context, args: &PutArgs) -> anyhow::Result<()>
     };
     let result = args
         .target
-        .set(&context.api()?, Some(value), args.ttl)
+        .set(&context.api()?, Some(value), args.ttl, args.delay)
         .await?;
     let verb = if result["created"] == true {
         "created"
@@ -174,7 +179,7 @@ pub(super) async fn get(context: &Context, args: &EntryName) -> anyhow::Result<(
 }
 
 pub(super) async fn delete(context: &Context, args: &Target) -> anyhow::Result<()> {
-    let result = args.set(&context.api()?, None, None).await?;
+    let result = args.set(&context.api()?, None, None, None).await?;
     let verb = if result["deleted"] == true {
         "deleted"
     } else {

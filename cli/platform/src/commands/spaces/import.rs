@@ -104,6 +104,7 @@ async fn write_batch(
             value: Some(row.value),
             ttl_ms,
             if_version: args.keep_existing.then_some(0),
+            delay_ms: None,
         });
     }
     if operations.is_empty() {
