@@ -137,7 +137,7 @@ async fn enrol_second_factor(site: &Site) -> String {
     let app = site
         .done("POST /v1/account/totp/start", ann, json!({}))
         .await;
-    let code = totp_code(text(&app["key"]), jsonwebtoken::get_current_timestamp(), 0);
+    let code = totp_code(text(&app["key"]), jiff::Timestamp::now().as_second(), 0);
     let confirm = json!({"enrolment": app["enrolment"], "code": code});
     site.done("POST /v1/account/totp/confirm", ann, confirm)
         .await;
@@ -155,7 +155,7 @@ async fn log_in_with_second_factor(site: &Site, app_key: &str) {
         "{refused}"
     );
     // The enrolment may have used the present code.
-    login["second_factor"] = totp_code(app_key, jsonwebtoken::get_current_timestamp(), 1).into();
+    login["second_factor"] = totp_code(app_key, jiff::Timestamp::now().as_second(), 1).into();
     site.done(route, "", login).await;
 }
 
