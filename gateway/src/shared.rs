@@ -70,10 +70,9 @@ pub struct Shared {
 }
 
 impl Shared {
-    /// Whether this gateway's node holds its outward effects after a restore.
-    #[must_use]
-    pub fn is_held(&self) -> bool {
-        self.node().is_ok_and(|node| node.jobs().is_held())
+    /// Whether the grid holds its outward effects after a restore.
+    pub async fn is_held(&self) -> bool {
+        self.grid.client.is_held().await
     }
 
     /// The application's own state.

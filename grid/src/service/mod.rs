@@ -85,6 +85,9 @@ impl Handler for Services {
                 tokio::spawn(async move { receive_batch(&components, &payload, reply).await });
             }
             SERVICE_RAFT => serve_raft(components, from, &payload, reply),
+            SERVICE_ROUTES if payload == wire::HOLD_PROBE && components.jobs.is_held() => {
+                reply.send(payload)
+            }
             SERVICE_ROUTES => reply_with(reply, &forwarding::report(components)),
             SERVICE_FORWARD | SERVICE_FORWARD_FOR_NODE => {
                 forwarding::forward(components, service, &payload, reply)

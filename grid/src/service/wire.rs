@@ -49,6 +49,9 @@ pub(crate) const SERVICE_PROVIDED: u8 = 33;
 pub(crate) const SERVICE_LEADER_COMMAND: u8 = 34;
 /// Service: the nodes that this node reaches, and its fresh replicas.
 pub(crate) const SERVICE_ROUTES: u8 = 35;
+/// A request to [`SERVICE_ROUTES`] that a node echoes while it holds outward effects. Older builds, which hold none, would refuse a
+/// new service, but answer this with their routes.
+pub(crate) const HOLD_PROBE: &[u8] = b"held";
 /// Service: pass a client's request, which follows a [`ForwardHeader`], on to another node.
 pub(crate) const SERVICE_FORWARD: u8 = 36;
 /// Service: like [`SERVICE_FORWARD`], for the requests that only nodes may send.

@@ -57,7 +57,7 @@ async fn ticket(
         language: files::language([&person], &headers),
     };
     let mut ticket = files::printed(&shared, reader, own, &event).await?;
-    if format.name() == GOOGLE.name() && !shared.is_held() {
+    if format.name() == GOOGLE.name() && !shared.is_held().await {
         let google = &shared.state().google;
         google.register(&shared.core().issuer, &mut ticket).await;
     }
