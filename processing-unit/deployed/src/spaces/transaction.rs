@@ -250,8 +250,12 @@ impl Transaction<'_, '_> {
             }
             Edit::Increment { field, by, ttl_ms } => {
                 self.work.fuel += old.map_or(0, Record::size);
-                let (value, sum) =
-                    incremented(old.map(|old| old.value), field.as_deref(), by.as_str())?;
+                let (value, sum) = incremented(
+                    old.map(|old| old.value),
+                    field.as_deref(),
+                    by.as_str(),
+                    self.work.has_leases,
+                )?;
                 *number = Some(sum);
                 self.write(
                     key,

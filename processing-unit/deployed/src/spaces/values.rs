@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::rejection::{Code, Rejection};
-use crate::json::Json;
+use crate::json::{Json, NUMBER_DIGITS_MAX};
 use crate::limits::{INDEX_FIELD_BYTES_MAX, JSON_DEPTH_MAX};
 use crate::ordering::extract::{field, string_length, unquote, value_length};
+
+/// The digits of a sum below `LEVEL_LEASES`.
+const SHORT_DIGITS_MAX: usize = 38;
 
 /// Applies an RFC 7396 patch. The result is nested no deeper than the deeper of the two.
 pub(super) fn patched(target: &str, patch: &str) -> String {
@@ -55,6 +58,7 @@ pub(super) fn incremented(
     value: Option<&str>,
     path: Option<&str>,
     by: &str,
+    has_long_sums: bool,
 ) -> Result<(String, Json), Rejection> {
     let names: Vec<_> = path.iter().flat_map(|path| path.split('.')).collect();
     if path
@@ -66,12 +70,22 @@ pub(super) fn incremented(
             "`field` is a path such as `stats.views`, of at most {JSON_DEPTH_MAX} names and {INDEX_FIELD_BYTES_MAX} bytes"
         )));
     }
+    let sum = |a: &str, b: &str| {
+        short_sum(a, b).or_else(|| has_long_sums.then(|| long_sum(a, b)).flatten())
+    };
+    let digits_max = if has_long_sums {
+        NUMBER_DIGITS_MAX
+    } else {
+        SHORT_DIGITS_MAX
+    };
     if sum("0", by).is_none() {
-        return Err(Code::BadRequest.with("`by` is a number of at most 38 digits"));
+        return Err(
+            Code::BadRequest.with(format!("`by` is a number of at most {digits_max} digits"))
+        );
     }
     let invalid = || {
         Code::InvalidValue.with(format!(
-            "{} is not a number, or the sum would exceed 38 digits: name another `field`, or write the entry anew",
+            "{} is not a number, or the sum would exceed {digits_max} digits: name another `field`, or write the entry anew",
             path.map_or_else(|| "the value".to_owned(), |path| format!("the field `{path}`"))
         ))
     };
@@ -90,7 +104,7 @@ pub(super) fn incremented(
 }
 
 /// The exact sum, with the decimal places of the longer number.
-fn sum(a: &str, b: &str) -> Option<String> {
+fn short_sum(a: &str, b: &str) -> Option<String> {
     let [a, b] = [a, b].map(|number| number.split_once('.').unwrap_or((number, "")));
     let places = a.1.len().max(b.1.len());
     let unit = 10_u128.checked_pow(places as u32)?;
@@ -101,4 +115,69 @@ fn sum(a: &str, b: &str) -> Option<String> {
         0 => total.to_string(),
         _ => format!("{sign}{}.{:0places$}", size / unit, size % unit),
     })
+}
+
+/// As [`short_sum`], digit by digit. The rounding error of a float alone can have 32 decimal places, or hundreds.
+fn long_sum(a: &str, b: &str) -> Option<String> {
+    if ![a, b]
+        .iter()
+        .all(|json| json.starts_with(|c: char| c == '-' || c.is_ascii_digit()))
+    {
+        return None;
+    }
+    let [a, b] = [a, b].map(|number| number.split_once('.').unwrap_or((number, "")));
+    // One more digit takes the last carry.
+    let (width, places) = (a.0.len().max(b.0.len()) + 1, a.1.len().max(b.1.len()));
+    let mut terms = [a, b].map(|(whole, fraction)| {
+        let size = whole.trim_start_matches('-');
+        (
+            format!("{size:0>width$}{fraction:0<places$}").into_bytes(),
+            whole.starts_with('-'),
+        )
+    });
+    terms.sort_unstable();
+    let [(smaller, is_smaller_negative), (mut total, is_negative)] = terms;
+    let mut carry = 0;
+    for (digit, other) in total.iter_mut().zip(smaller).rev() {
+        let (own, other) = (*digit - b'0', other - b'0' + carry);
+        let (result, carries) = match is_negative == is_smaller_negative {
+            true => (own + other, own + other > 9),
+            false => (10 + own - other, own < other),
+        };
+        (*digit, carry) = (b'0' + result % 10, u8::from(carries));
+    }
+    let zeros = total.iter().take_while(|digit| **digit == b'0').count();
+    let sign = if is_negative && zeros < total.len() {
+        "-"
+    } else {
+        ""
+    };
+    let digits = str::from_utf8(&total[zeros.min(width - 1)..]).ok()?;
+    let (whole, fraction) = digits.split_at(digits.len() - places);
+    let point = if places == 0 { "" } else { "." };
+    (digits.len() <= NUMBER_DIGITS_MAX).then(|| [sign, whole, point, fraction].concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_sums_agree_with_short_ones() {
+        let numbers = ["0", "1", "-1", "999", "-1000", "0.10", "-0.1", "-99.999"];
+        for a in numbers {
+            for b in numbers {
+                assert_eq!(long_sum(a, b), short_sum(a, b), "{a} + {b}");
+            }
+        }
+        assert_eq!(long_sum(&"9".repeat(NUMBER_DIGITS_MAX), "1"), None);
+    }
+
+    #[test]
+    fn a_rounding_error_does_not_cap_a_counter() {
+        let error = "0.00000000000000005551115123125783";
+        let add = |has_long_sums| incremented(Some(error), None, "2000000", has_long_sums);
+        assert_eq!(add(true).unwrap().0, format!("200000{error}"));
+        assert!(add(false).is_err());
+    }
 }

@@ -47,13 +47,13 @@ fn bad_input_changes_nothing() {
         r#"{"indexes":[["tag"]],"schema":{"properties":{"n":{"maximum":1},"tag":true}}}"#,
     );
     let half = "x".repeat(VALUE_BYTES_MAX / 2);
-    let version = grid.put("k", &format!(r#"{{"n":1,"big":1e60,"text":"{half}"}}"#));
+    let version = grid.put("k", &format!(r#"{{"n":1,"big":1e400,"text":"{half}"}}"#));
     for (edit, expected) in [
         (patch(&format!(r#"{{"more":"{half}"}}"#)), Code::TooLarge),
         (patch(r#"{"tag":[1]}"#), Code::InvalidValue),
         (write(r#"{"n":2}"#, None), Code::InvalidValue),
         (increment(Some("n"), "1"), Code::InvalidValue),
-        (increment(Some("big"), "1"), Code::InvalidValue),
+        (increment(Some("big"), "1e-400"), Code::InvalidValue),
         (increment(Some("text"), "1"), Code::InvalidValue),
         (increment(Some("text.n"), "1"), Code::InvalidValue),
         (increment(None, "1"), Code::InvalidValue),
