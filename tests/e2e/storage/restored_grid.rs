@@ -158,6 +158,7 @@ async fn the_lost_payout_is_booked(grid: &Grid) {
 
 /// The copy has production's provider and database URL.
 async fn a_staging_copy_pays_by_itself(copy: &Grid, production: &Grid) {
+    assert_eq!(copy.get("/health", person(1)).await["staging"], true);
     let ticket_key = async |grid: &Grid| grid.get("/v1/ticket-key", person(PAYER)).await;
     assert_ne!(ticket_key(copy).await, ticket_key(production).await);
     let money = json!({"money": {"amount": "7.31", "currency": "EUR"}});

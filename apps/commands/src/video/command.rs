@@ -1,14 +1,19 @@
 //! `grid video`: runs the media server of a grid whose nodes are started separately.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 use cli_platform::security::keys::{read_identity_key, signer_of};
+use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use serde_json::Value;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::video::MediaServer;
+use crate::video::{CHECK_PAUSE, MediaServer, NO_STAGING};
+
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `grid video`
 #[derive(Debug, Args)]
@@ -19,6 +24,32 @@ pub(crate) struct VideoArgs {
     /// File with the grid's identity key, for gateways that require tokens. A fixed token would expire
     #[arg(long, value_name = "FILE")]
     identity_key: Option<PathBuf>,
+}
+
+/// Waits for a gateway, without which the media server could admit nobody anyway.
+async fn refuse_staging(api: &Api) -> Result<(), Failure> {
+    let mut has_warned = false;
+    loop {
+        for gateway in api.gateways() {
+            match api
+                .get_once::<Value>(gateway, "/health", HEALTH_TIMEOUT)
+                .await
+            {
+                Ok(health) if health["staging"] == true => {
+                    return Err(Failure::refused("staging_copy", NO_STAGING.to_owned()));
+                }
+                Err(error) if error.is_retryable() => {}
+                // A proxy may hide the route.
+                _ => return Ok(()),
+            }
+        }
+        if !std::mem::replace(&mut has_warned, true) {
+            tracing::warn!(
+                "the media server waits for a gateway: start the grid, or correct --url"
+            );
+        }
+        tokio::time::sleep(CHECK_PAUSE).await;
+    }
 }
 
 pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()> {
@@ -45,8 +76,12 @@ pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()
         origins.rtmp,
         "the media server starts"
     );
+    let running = Box::pin(async {
+        refuse_staging(&context.api()?.with_signer(None)).await?;
+        server.run(api).await
+    });
     tokio::select! {
-        failed = server.run(api) => failed.map(drop),
+        failed = running => failed.map(drop),
         _ = terminate.recv() => Ok(()),
         _ = interrupt.recv() => Ok(()),
     }

@@ -42,6 +42,9 @@ use version::Version;
 const PROGRAM: &str = "mediamtx";
 /// The pause between two checks of the streams, the free space and the finished recordings.
 const CHECK_PAUSE: Duration = Duration::from_secs(1);
+/// With production's settings, a copy would take its ports, and mark its recordings as finished and logged.
+const NO_STAGING: &str =
+    "a staging copy has no video, because its media server could change production's recordings";
 
 static JOB: JobSpec = JobSpec::new(
     "video",
@@ -93,8 +96,13 @@ pub(crate) struct MediaServer {
 
 impl MediaServer {
     /// # Errors
-    /// If MediaMTX is not installed, or the folder of the recordings cannot be created.
+    /// For a staging copy, if MediaMTX is not installed, or if the folder of the recordings cannot be created.
     pub(crate) fn new(settings: VideoSettings, data_dir: &DataDir) -> anyhow::Result<Self> {
+        if let Ok(Some(file)) = data_dir.read()
+            && grid_core::restore::is_staging_id(file.grid_id.as_u128())
+        {
+            return Err(Failure::refused("staging_copy", NO_STAGING.to_owned()).into());
+        }
         let program = find_program(settings.program.as_deref())?;
         let folder = std::path::absolute(recordings_folder(&settings, data_dir))?;
         let state_folder = std::path::absolute(data_dir.path().join("video"))?;

@@ -49,8 +49,12 @@ struct Ready {
     clock: Option<String>,
 }
 
-async fn health() -> HttpResult {
-    ok(&serde_json::json!({"status": "ok"}))
+async fn health(shared: SharedState) -> HttpResult {
+    let mut health = serde_json::json!({"status": "ok"});
+    if grid_core::restore::is_staging_id(shared.grid.client.grid_id()) {
+        health["staging"] = true.into();
+    }
+    ok(&health)
 }
 
 /// `None` on a standalone gateway.
