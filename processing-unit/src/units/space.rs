@@ -65,7 +65,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
 
     fn emit(&mut self, mut change: Change) {
         if let Change::Space(change) = &mut change
-            && self.0.feature_level() >= crate::feature_level::LEVEL_LEASES
+            && self.has_leases()
         {
             change.repeats_value = change.reason.changes_only_lease();
         }

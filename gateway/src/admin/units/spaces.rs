@@ -187,7 +187,7 @@ fn check_retention(
     current: Option<&Description>,
 ) -> Result<(), Failure> {
     if (wanted.no_sql || wanted.history_days.is_some())
-        && shared.grid.client.feature_level() < processing_unit::LEVEL_LEASES
+        && shared.grid.client.feature_level() < LEVEL_LEASES
     {
         return Err(refused(
             "limiting a space's history needs a newer feature level: upgrade every node, then run `grid upgrade finish`",
