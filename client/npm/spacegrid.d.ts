@@ -663,6 +663,8 @@ export class Spacegrid {
   entity<Types extends EntityTypes = EntityTypes>(entity: string): Entity<Types>;
   /** Gets a handle for the listings and indexes of an entity type, such as `bank/account`. It sends no request. */
   entities<Types extends FindTypes = FindTypes>(type: string): Entities<Types>;
+  /** The caller as the grid sees it. `user` is the ID for spaces and units, or null without a token. */
+  whoami(): Promise<{ user: string | null; roles: string[]; expires_at: string | null }>;
   /** Makes one of the calls that calls.d.ts lists. */
   call<Name extends keyof Calls>(name: Name, data: Calls[Name]["sent"], options?: CommandOptions): Promise<Calls[Name]["answer"]>;
   placeBid(auctionId: string, amount: string | Money, options?: CommandOptions): Promise<BidReply>;

@@ -280,29 +280,34 @@ export function newKey() {
 /** Matches each string and each number of a JSON text. */
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Like `JSON.parse`, but an integer from 2^53 to 39 digits becomes a bigint. @param {string} text @returns {any} */
+/** Like `JSON.parse`, but an integer from 2^53 becomes a bigint, unless it can be a unit's float: 40 digits, at most 17 significant. @param {string} text @returns {any} */
 function parseExact(text) {
   if (!/(?:[^\w".]|^)(?:9|\d\d)\d{15}/.test(text)) {
     return JSON.parse(text);
   }
   // The mark is random, so that no string of the text can pass for a number.
   const mark = newKey();
-  const marked = text.replace(JSON_TOKEN, (token) => (/^-?\d{16,39}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token));
+  const marked = text.replace(JSON_TOKEN, (token) => (/^-?(?:\d{16,39}|\d{17,}[1-9]0*)$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token));
   return JSON.parse(marked, (_, value) => (typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value));
 }
 
 /** Like `JSON.stringify`, but writes a bigint as a number. @param {unknown} document */
 function stringifyExact(document) {
   let mark = "";
-  const text = JSON.stringify(document, (_, value) => (typeof value === "bigint" ? `${(mark ||= newKey())}${value}` : value));
-  return mark ? text.replace(new RegExp(`"${mark}(-?\\d+)"`, "g"), "$1") : text;
+  // A space returns plain digits as a bigint, so a large float needs its exponent.
+  const isForSpace = Object.hasOwn(document ?? {}, "space");
+  const text = JSON.stringify(document, (_, value) => {
+    const isFloat = isForSpace && Number.isInteger(value) && !Number.isSafeInteger(value);
+    return isFloat || typeof value === "bigint" ? `${(mark ||= newKey())}${isFloat ? value.toExponential() : value}` : value;
+  });
+  return mark ? text.replace(new RegExp(`"${mark}([^"]+)"`, "g"), "$1") : text;
 }
 
 /** Throws if a unit's input has a number that JSON cannot hold, or an integer that JavaScript may have rounded. @param {unknown} input */
-function checkNumbers(input) {
+function checkNumbers(input, integerBits = 128) {
   JSON.stringify(input, (name, value) => {
     const size = typeof value === "number" ? Math.abs(value) : 0;
-    const mayBeRounded = size > Number.MAX_SAFE_INTEGER && size < 2 ** 128 && Number(size.toPrecision(15)) !== size;
+    const mayBeRounded = size > Number.MAX_SAFE_INTEGER && size < 2 ** integerBits && Number(size.toPrecision(15)) !== size;
     if (mayBeRounded || !Number.isFinite(size)) {
       throw errorOf("bad_request", `\`${name || "input"}\` is ${value}, which ${mayBeRounded ? "may be rounded: pass a bigint" : "JSON cannot hold"}`);
     }
@@ -744,6 +749,11 @@ export class Spacegrid {
         } while (after);
       },
     };
+  }
+
+  /** @type {Declared["whoami"]} */
+  whoami() {
+    return this._request({ type: "get_caller", data: {} });
   }
 
   /** Does one of the things that `calls.d.ts` lists. @type {Declared["call"]} */

@@ -44,16 +44,22 @@ export interface Expiring {
   ttlMs?: number;
 }
 
+export interface Delayed {
+  /** No take gets the entry before this time has passed. */
+  delayMs?: number;
+}
+
 /** A merge patch (RFC 7396): objects are merged, `null` removes a field, and other values replace. */
 export type Patch<Value> = Value extends readonly unknown[] ? Value : Value extends object ? { [Field in keyof Value]?: Patch<Value[Field]> | null } : Value;
 
 export type Operation<Value = any> = { key: string } & (
-  | ({ op: "write"; value: Value } & Conditional & Expiring)
+  | ({ op: "write"; value: Value } & Delayed & Conditional & Expiring)
   | ({ op: "patch"; patch: Patch<Value> } & Conditional & Expiring)
   | ({ op: "delete" } & Conditional)
   | ({ op: "increment"; by: number | bigint; field?: string } & Expiring)
   | { op: "check"; ifVersion: number }
   | { op: "ack" | "release"; version: number }
+  | ({ op: "release"; version: number } & Delayed)
   | { op: "renew"; version: number; leaseMs?: number }
 );
 
@@ -75,6 +81,32 @@ export interface Take extends Filter, CallOptions {
   leaseMs?: number;
   /** How long to wait for an entry, up to `Infinity`. A reconnection can add up to 20 s. */
   waitMs?: number;
+}
+
+/** A lock or job whose lease renews itself. `value` is that of the take. */
+export interface HeldLease<Value = any> extends Required<Pick<Entry<Value>, "key" | "value" | "deliveries">> {
+  /** The fencing token. */
+  readonly token: number;
+  /** By this process's monotonic clock, so it is right even after the event loop was blocked. */
+  readonly isHeld: boolean;
+  /** Aborts when the lease is lost. */
+  readonly signal: AbortSignal;
+  /** Throws `lease_lost` unless the lease is held. Sends no request. */
+  check(): void;
+  /** After another client's write it fails with `version_conflict`, and the lease goes on. */
+  patch(patch: Patch<Value>): Promise<void>;
+  /** Finishes the job now, atomically with `results`, whose keys need the job's `{group}`. */
+  ack(results?: readonly Operation<Value>[]): Promise<void>;
+  release(options?: Delayed): Promise<void>;
+}
+export interface WorkOptions extends Filter {
+  group?: string;
+  /** By default 30 s. */
+  leaseMs?: number;
+  /** Ends the loop after the current job. Closing the client ends it too. */
+  signal?: AbortSignal;
+  /** Gets failed jobs and lost leases with their key, and outages. The default is `console.error`. */
+  onError?(error: unknown, key?: string): void;
 }
 
 export interface Removal {
@@ -116,7 +148,7 @@ export class Space<Value = any> {
   /** Sends no request. */
   constructor(grid: Spacegrid, name: string);
   readonly name: string;
-  write(key: string, value: Value, options?: Conditional & Expiring & CallOptions): Promise<Written>;
+  write(key: string, value: Value, options?: Delayed & Conditional & Expiring & CallOptions): Promise<Written>;
   /** With `stale`, any replica answers, which may lag behind. */
   read(key: string, options?: { stale?: boolean } & CallOptions): Promise<Entry<Value> | null>;
   /** Returns whether the entry existed. */
@@ -124,7 +156,7 @@ export class Space<Value = any> {
   /** An absent entry gives `not_found`. */
   patch(key: string, patch: Patch<Value>, options?: Conditional & Expiring & CallOptions): Promise<Written>;
   /** Adds a number, by default 1, to the value or to the field at a dotted path. An absent entry or field starts at 0. */
-  increment(key: string, by?: number | bigint, options?: { field?: string } & Expiring & CallOptions): Promise<Incremented>;
+  increment(key: string, by?: number | bigint, options?: { field?: string } & Conditional & Expiring & CallOptions): Promise<Incremented>;
   /** Applies up to 128 operations in order, all or none. Their keys must begin with the same `{group}`. */
   batch(operations: readonly Operation<Value>[], options?: CallOptions): Promise<Partial<Incremented & { deleted: boolean }>[]>;
   /** Reads one page. With `partial`, it leaves out the partitions that are down. */
@@ -133,12 +165,19 @@ export class Space<Value = any> {
   queryAll(query?: Query): AsyncIterable<Entry<Value>>;
   /** Returns null if there is no entry in time. An entry that an aborted take still gets is released; without a lease, it is lost. */
   take(take?: Take): Promise<Entry<Value> | null>;
-  /** Deletes a leased entry whose work is done. Fails with `lease_lost` if the lease has ended or the entry has changed. */
+  /** Deletes a leased entry whose work is done. Fails with `lease_lost` if the lease has ended. */
   ack(entry: Lease, options?: CallOptions): Promise<void>;
   /** Lets the lease end `leaseMs` from now, by default 30 s, and updates `entry`. */
   renew(entry: Lease, options?: { leaseMs?: number } & CallOptions): Promise<void>;
   /** Ends the lease, so that the entry can be taken again. */
-  release(entry: Lease, options?: CallOptions): Promise<void>;
+  release(entry: Lease, options?: Delayed & CallOptions): Promise<void>;
+  /**
+   * Holds a lock while `action` runs. It is not reentrant, and needs the rights to write and take. `signal` ends only the wait.
+   * Fails with `deadline_exceeded` after `waitMs` (by default never), and with `lease_lost` after an action that lost the lock.
+   */
+  lock<Result>(key: string, action: (lock: HeldLease<Value>) => Result, options?: { leaseMs?: number; waitMs?: number; signal?: AbortSignal }): Promise<Awaited<Result>>;
+  /** Runs `handler` for one job after another, also across outages. A return acknowledges the job; after an exception it returns with backoff. */
+  work(handler: (job: HeldLease<Value>) => unknown, options?: WorkOptions): Promise<void>;
   /** Reports a snapshot, then each change. `from` is the `cursor` of an earlier watch with the same filter. */
   watch(filter: Filter & { from?: string | null }, handlers: WatchHandlers<Value>): Subscription;
   /** Keeps the matching entries in memory. Resolves when the copy is complete. */

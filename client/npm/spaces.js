@@ -9,14 +9,14 @@
  */
 /**
  * @import { Detail, Message, Spacegrid, SpacegridError } from "./spacegrid.js"
- * @import { CallOptions, Entry, Filter, Query, Space as Declared, WatchHandlers } from "./spaces.js"
+ * @import { CallOptions, Entry, Filter, HeldLease, Query, Space as Declared, Take, WorkOptions, WatchHandlers } from "./spaces.js"
  */
 import { Doubt, errorOf, newKey } from "./spacegrid.js";
 
 /**
  * @typedef {{type: string, id?: unknown, data: any, code: string, message: string, detail?: Detail}} Answer
  * @typedef {{cursor: string | null, isOpen: boolean, isCurrent: boolean, isLive: boolean, close: () => void}} Subscription
- * @typedef {{parseExact: (text: string) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown) => void,
+ * @typedef {{parseExact: (text: string) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown, integerBits: number) => void,
  *   backoffMs: (attempt: number) => number}} Helpers
  * @typedef {Spacegrid & {deadlineMs: number, _helpers: Helpers, _nextId: number, _socket: WebSocket | null, _pingId: string,
  *   _wake(): void, _ping(): void, _checkGateway(): void, _tellLive(): void, _emit(name: "error", error: Error): void,
@@ -45,6 +45,14 @@ const DEADLINE_MS_MAX = 480_000;
 const WAIT_MS_MAX = 20_000;
 /** Silence before a ping while calls are unanswered, so that a frozen gateway is left before their deadline. */
 const SILENCE_MS_MAX = 1_000;
+/** A larger number is a float, and no ID that JavaScript has rounded. */
+const ID_BITS = 64;
+const LEASE_MS = 30_000;
+/** Allows for clocks that run at different rates. */
+const TRUSTED_SHARE = 0.99;
+const RENEWALS_PER_LEASE = 3;
+const RETRY_DELAY_MS_MAX = 256_000;
+const OUTAGE_PAUSE_MS = 1_000;
 /** The routes for calls that are too long for a message. @type {Record<string, string | undefined>} */
 const PATHS = { space_write: "/v1/space-writes", space_patch: "/v1/space-patches", space_batch: "/v1/space-batches" };
 
@@ -91,7 +99,7 @@ class Batcher {
     if (this.calls.size >= CALLS_MAX) {
       throw errorOf("too_many_requests", `${CALLS_MAX} calls are unfinished: await some before making more`, { key });
     }
-    client._helpers.checkNumbers(data);
+    client._helpers.checkNumbers(data, ID_BITS);
     const id = client._nextId++;
     // The text is fixed now, so that a caller who changes the value afterwards changes no retry.
     const json = client._helpers.stringifyExact(data);
@@ -284,6 +292,150 @@ function checkFilter(filter) {
   }
 }
 
+/** Counts from when its take or renewal was first sent. The grid starts it later, so the holder gives up first. */
+class RenewingLease {
+  /** @param {Space} space @param {Entry} entry @param {number} leaseMs @param {number} sentAt */
+  constructor(space, entry, leaseMs, sentAt) {
+    this.key = entry.key;
+    this.value = entry.value;
+    this.token = entry.version;
+    this.deliveries = entry.deliveries ?? 1;
+    this._space = space;
+    this._entry = entry;
+    this._leaseMs = leaseMs;
+    this._until = 0;
+    this._isFinished = false;
+    /** The entry's version after the patches so far, which run in order. */
+    this._version = Promise.resolve(entry.version);
+    /** @type {ReturnType<typeof setTimeout>[]} */
+    this._timers = [];
+    this._loss = new AbortController();
+    this.signal = this._loss.signal;
+    this._stopListening = space._client.on("status", ({ status }) => status === "closed" && this._lose());
+    this._extend(sentAt);
+  }
+
+  get isHeld() {
+    return performance.now() < this._until;
+  }
+
+  check() {
+    if (!this.isHeld) {
+      this._lose();
+      throw leaseLost();
+    }
+  }
+
+  /** @type {HeldLease["patch"]} */
+  async patch(patch) {
+    const before = this._version;
+    const written = before.then((ifVersion) => {
+      this.check();
+      return this._space.patch(this.key, patch, { ifVersion });
+    });
+    this._version = written.then(({ version }) => version, () => before);
+    await written;
+  }
+
+  /** @type {HeldLease["ack"]} */
+  async ack(results) {
+    this._finish();
+    await (results ? this._space.batch([{ op: "ack", key: this.key, version: this.token }, ...results]) : this._space.ack(this._entry));
+  }
+
+  /** @type {HeldLease["release"]} */
+  async release(options) {
+    this._finish();
+    await this._space.release(this._entry, options);
+  }
+
+  /** @param {number} sentAt */
+  _extend(sentAt) {
+    this._until = sentAt + this._leaseMs * TRUSTED_SHARE;
+    this._timers.forEach(clearTimeout);
+    this._timers = [
+      setTimeout(() => this._lose(), Math.max(0, this._until - performance.now())),
+      setTimeout(() => this._renew(), Math.max(0, sentAt + this._leaseMs / RENEWALS_PER_LEASE - performance.now())),
+    ];
+  }
+
+  async _renew() {
+    const sentAt = performance.now();
+    try {
+      this.check();
+      await this._space.renew(this._entry, { leaseMs: this._leaseMs, signal: this.signal });
+      this.check();
+      this._extend(sentAt);
+    } catch (error) {
+      if (this.isHeld && /** @type {SpacegridError} */ (error).code !== "lease_lost") {
+        this._timers.push(setTimeout(() => this._renew(), this._leaseMs / 10));
+      } else {
+        this._lose();
+      }
+    }
+  }
+
+  _stop() {
+    this._until = 0;
+    this._timers.forEach(clearTimeout);
+    this._stopListening();
+  }
+
+  _finish() {
+    this.check();
+    this._isFinished = true;
+    this._stop();
+  }
+
+  _lose() {
+    if (!this._isFinished) {
+      this._stop();
+      this._loss.abort(leaseLost());
+    }
+  }
+}
+
+function leaseLost() {
+  return errorOf("lease_lost", "the lease has ended, and another client may hold it: stop this work");
+}
+
+/** Whether a call succeeds. Errors with another code are thrown. @param {Promise<unknown>} call @param {string} code */
+function succeeds(call, code) {
+  return call.then(() => true, (error) => (error.code === code ? false : Promise.reject(error)));
+}
+
+/** Returns null if no entry comes in time, or its lease has already ended. @param {Space} space @param {Take} take */
+async function hold(space, take) {
+  const leaseMs = take.leaseMs ?? LEASE_MS;
+  let sentAt = performance.now();
+  const entry = await space.take({ ...take, leaseMs });
+  // After a long wait, only a renewal shows how much of the lease is left.
+  if (entry && performance.now() - sentAt >= leaseMs / RENEWALS_PER_LEASE) {
+    sentAt = performance.now();
+    if (!await succeeds(space.renew(entry, { leaseMs }), "lease_lost") || performance.now() - sentAt >= leaseMs * TRUSTED_SHARE) {
+      space._client._emit("error", errorOf("lease_lost", "a lease ended before it arrived: if that repeats, lengthen it"));
+      return null;
+    }
+  }
+  return entry && new RenewingLease(space, entry, leaseMs, sentAt);
+}
+
+/** @param {RenewingLease} job @param {(job: HeldLease) => unknown} handler @param {Required<WorkOptions>["onError"]} onError */
+async function runJob(job, handler, onError) {
+  try {
+    await handler(job);
+    if (!job._isFinished) {
+      await job.ack();
+    }
+  } catch (error) {
+    if (job.isHeld) {
+      const delayMs = Math.min(1_000 * 2 ** (job.deliveries - 1), RETRY_DELAY_MS_MAX);
+      await job.release({ delayMs }).catch((failure) => onError(failure, job.key));
+    }
+    onError(error, job.key);
+  }
+}
+
 export class Space {
   /** @param {Spacegrid} grid @param {string} name */
   constructor(grid, name) {
@@ -360,7 +512,8 @@ export class Space {
     const until = performance.now() + waitMs;
     for (let leftMs = waitMs, round = 0; ; leftMs = until - performance.now()) {
       const { entry } = await this._call("space_take", { wait_ms: Math.ceil(Math.max(0, Math.min(leftMs, WAIT_MS_MAX))) }, options);
-      if (entry || leftMs <= WAIT_MS_MAX) {
+      // A repeated take whose lease has ended returns early.
+      if (entry || !(performance.now() < until)) {
         return entry;
       }
       // The grid may have recorded the miss under this key.
@@ -383,11 +536,62 @@ export class Space {
     await this._call("space_release", { key, version }, options);
   }
 
+  /**
+   * @template Result
+   * @param {string} key @param {(lock: HeldLease) => Result} action @param {Pick<Take, "leaseMs" | "waitMs" | "signal">} [options]
+   * @returns {Promise<Awaited<Result>>}
+   */
+  async lock(key, action, options = {}) {
+    const until = performance.now() + (options.waitMs ?? Infinity);
+    let lock;
+    do {
+      await succeeds(this.write(key, null, { ifVersion: 0, ttlMs: 0, signal: options.signal }), "version_conflict");
+      lock = await hold(this, { ...options, key, waitMs: Math.min(until - performance.now(), WAIT_MS_MAX) });
+    } while (!lock && performance.now() < until);
+    if (!lock) {
+      throw errorOf("deadline_exceeded", "the lock is held by another caller: try again, or pass a longer `waitMs`");
+    }
+    const report = (/** @type {Error} */ error) => this._client._emit("error", error);
+    try {
+      const result = await action(lock);
+      if (!lock._isFinished) {
+        await lock.release().catch((error) => (error.code === "lease_lost" ? Promise.reject(error) : report(error)));
+      }
+      return result;
+    } finally {
+      if (lock.isHeld) {
+        await lock.release().catch(report);
+      }
+    }
+  }
+
+  /** @type {Declared["work"]} */
+  async work(handler, { onError = console.error, ...take } = {}) {
+    if (typeof handler !== "function") {
+      throw errorOf("bad_request", "pass the handler first, then the options");
+    }
+    const isStopped = () => take.signal?.aborted || this._client.status === "closed";
+    while (!isStopped()) {
+      const job = await hold(this, { ...take, waitMs: Infinity }).catch(async (error) => {
+        if (!isStopped()) {
+          if (!error.isRetryable && !error.isOutcomeUnknown && !["deadline_exceeded", "quota_exceeded"].includes(error.code)) {
+            throw error;
+          }
+          onError(error);
+          await new Promise((resolve) => setTimeout(resolve, OUTAGE_PAUSE_MS));
+        }
+      });
+      if (job) {
+        await runJob(job, handler, onError);
+      }
+    }
+  }
+
   /** @param {Filter & {from?: string | null}} filter @param {WatchHandlers} handlers */
   watch(filter, handlers) {
     const client = this._client;
     checkFilter(filter);
-    client._helpers.checkNumbers(filter);
+    client._helpers.checkNumbers(filter, ID_BITS);
     const { prefix, where, from, ...rest } = filter;
     if (Object.keys(rest).length > 0) {
       throw errorOf("bad_request", `a watch takes \`prefix\`, \`where\` and \`from\`, not \`${Object.keys(rest)[0]}\``);

@@ -87,7 +87,7 @@ pub use find::{Find, Found, FoundItem};
 pub use gateways::{BadAddress, Gateways};
 pub use identity::Identity;
 pub use message::{Incoming, Request, Topic, read};
-pub use shared::SharedClient;
+pub use shared::{Caller, SharedClient};
 pub use socket::{SUBPROTOCOL, Socket, SocketError};
 pub use tls::BadCertificate;
 pub use unit_subscriptions::UnitUpdate;

@@ -16,6 +16,7 @@ from ._errors import (
     UnitRejected,
     VersionConflict,
 )
+from ._lease import Lease
 from ._space import Space
 from ._streams import LiveCopy, Subscription, Watch
 
@@ -29,6 +30,7 @@ __all__ = [
     "Entry",
     "Error",
     "Forbidden",
+    "Lease",
     "LeaseLost",
     "LiveCopy",
     "NotFound",

@@ -80,6 +80,10 @@ class Client:
         """Makes any call that `grid call` lists. Pass `batched` only for calls that the protocol allows in a batch."""
         return await self._session.command(name, data or {}, idempotency_key, "batched" if batched else "alone")
 
+    async def whoami(self) -> dict[str, Any]:
+        """The caller as the grid sees it: `user`, `roles` and the token's `expires_at`."""
+        return dict(await self._session.query("get_caller", {}, "alone"))
+
     async def items(self, name: str, data: Mapping[str, object] | None = None) -> AsyncIterator[Any]:
         """The items of all pages of a list, such as `auctions` or `unit_find`."""
         data = dict(data or {})

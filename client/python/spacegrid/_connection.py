@@ -4,6 +4,7 @@ import asyncio
 import itertools
 import json
 import logging
+import os
 import time
 from collections import deque
 from collections.abc import Callable
@@ -88,6 +89,7 @@ class Connection:
 
     async def run(self) -> None:
         """Returns when the connection has ended."""
+        pid = os.getpid()
         writer = asyncio.create_task(self._write())
         try:
             while True:
@@ -98,13 +100,15 @@ class Connection:
         except (ValueError, LookupError, TypeError, AttributeError):
             LOG.exception("the gateway sent a malformed message")
         finally:
-            self.is_open = False
-            writer.cancel()
-            for request in itertools.chain(self._unsent, *self._in_flight.values(), *self._waiting.values()):
-                request.resolve(None)
-            for listener in list(self.listeners.values()):
-                listener.on_disconnect()
-            await self._socket.close()
+            # A forked child gets here when it exits, and must leave its parent's connection open.
+            if pid == os.getpid():
+                self.is_open = False
+                writer.cancel()
+                for request in itertools.chain(self._unsent, *self._in_flight.values(), *self._waiting.values()):
+                    request.resolve(None)
+                for listener in list(self.listeners.values()):
+                    listener.on_disconnect()
+                await self._socket.close()
 
     async def _write(self) -> None:
         """Wakes after the tasks that are ready have queued their calls, so batching adds no delay."""

@@ -6,7 +6,7 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Any, Generic, Self, TypeVar
 
-from ._wire import Duration, Message, milliseconds, present
+from ._wire import Duration, Message, delay_ms, milliseconds, present
 
 T = TypeVar("T")
 
@@ -65,8 +65,21 @@ class Batch:
     def __init__(self) -> None:
         self.operations: list[Message] = []
 
-    def write(self, key: str, value: object, *, ttl: Duration | None = None, if_version: int | None = None) -> Self:
-        return self._add("write", key, value=value, **present(ttl_ms=milliseconds(ttl), if_version=if_version))
+    def write(
+        self,
+        key: str,
+        value: object,
+        *,
+        ttl: Duration | None = None,
+        if_version: int | None = None,
+        delay: Duration = 0,
+    ) -> Self:
+        return self._add(
+            "write",
+            key,
+            value=value,
+            **present(ttl_ms=milliseconds(ttl), if_version=if_version, delay_ms=delay_ms(delay)),
+        )
 
     def patch(self, key: str, patch: object, *, ttl: Duration | None = None, if_version: int | None = None) -> Self:
         return self._add("patch", key, patch=patch, **present(ttl_ms=milliseconds(ttl), if_version=if_version))
@@ -89,8 +102,8 @@ class Batch:
     def renew(self, entry: Entry[Any], lease: Duration | None = None) -> Self:
         return self._add("renew", entry.key, **present(version=entry.version, lease_ms=milliseconds(lease)))
 
-    def release(self, entry: Entry[Any]) -> Self:
-        return self._add("release", entry.key, version=entry.version)
+    def release(self, entry: Entry[Any], *, delay: Duration = 0) -> Self:
+        return self._add("release", entry.key, **present(version=entry.version, delay_ms=delay_ms(delay)))
 
     def _add(self, op: str, key: str, **fields: object) -> Self:
         # The caller may change and reuse a value before the batch is sent.

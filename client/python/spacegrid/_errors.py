@@ -61,7 +61,7 @@ class VersionConflict(Rejected):
 
 
 class LeaseLost(Rejected):
-    """The lease has lapsed, or the entry has changed. Another taker may have it."""
+    """The lease has lapsed, or the entry was deleted. Another taker may have it."""
 
 
 class UnitRejected(Rejected):

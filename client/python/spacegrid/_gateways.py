@@ -69,6 +69,11 @@ class Gateways:
         self._fetching = asyncio.Lock()
         self.can_renew = callable(token)
 
+    def reset(self) -> None:
+        """For a new process or event loop. Forked workers spread over the gateways."""
+        self._fetching = asyncio.Lock()
+        random.shuffle(self.urls)
+
     async def token(self) -> str | None:
         if self._token is None:
             return None

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import os
 import random
 import secrets
 import time
@@ -27,6 +28,8 @@ RETRIED = ("overloaded", "rate_limited", "unavailable")
 SAME_ADDRESS_PAUSE_S = 10
 # Bounds the reconnections of a client whose gateways are all cut off.
 FAILOVER_PAUSE_MS = 200
+# The state of each session before a fork. Its finalisers would close the parent's connection.
+INHERITED: list[object] = []
 
 
 def backoff() -> Iterator[float]:
@@ -45,16 +48,35 @@ class Session:
         self._gateways = gateways
         self._timeout_s = timeout_s
         self._decoder = decoder
+        self._parent: Session | None = None
+        self._next_gateway = 0
+        self._is_closed = False
+        self._reset()
+
+    def _reset(self) -> None:
+        self._pid = os.getpid()
         self._turns = asyncio.Semaphore(CALLS_MAX)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._tasks: set[asyncio.Task[Any]] = set()
-        self._parent: Session | None = None
         self._connection: Connection | None = None
         self._connecting: asyncio.Task[Connection] | None = None
         self._checking: asyncio.Task[None] | None = None
-        self._next_gateway = 0
         self._token: str | None = None
-        self._is_closed = False
+
+    def _enter_loop(self) -> None:
+        """Starts afresh in a forked child, or after the previous event loop has been closed."""
+        if self._parent:
+            self._parent._enter_loop()
+        is_forked = self._pid != os.getpid()
+        if is_forked or (self._loop and self._loop.is_closed()):
+            if is_forked:
+                INHERITED.append(vars(self).copy())
+            if not self._parent:
+                self._gateways.reset()
+            self._reset()
+        self._loop = self._loop or asyncio.get_running_loop()
+        if self._loop is not asyncio.get_running_loop():
+            raise RuntimeError("this client belongs to another event loop: create one for each loop")
 
     @property
     def is_closed(self) -> bool:
@@ -70,6 +92,7 @@ class Session:
 
     def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts a task that outlives a cancelled caller, and ends when the session closes."""
+        self._enter_loop()
         task = self._parent.spawn(work) if self._parent else asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._forget)
@@ -89,6 +112,7 @@ class Session:
         return task.result()
 
     async def close(self) -> None:
+        self._enter_loop()
         self._is_closed = True
         for task in self._tasks:
             task.cancel()
@@ -107,6 +131,7 @@ class Session:
 
     async def retry(self, send: Callable[[Connection], Request], key: str | None = None, wait_s: float = 0) -> Message:
         """Calls `send` for each attempt, until one has a final answer. `key` is None if nothing can change."""
+        self._enter_loop()
         doubt = Doubt()
         unanswered: Request | None = None
         cause: Exception | None = None
@@ -158,9 +183,6 @@ class Session:
     async def _connect(self) -> Connection:
         if self.is_closed:
             raise Closed("the client is closed")
-        self._loop = self._loop or asyncio.get_running_loop()
-        if self._loop is not asyncio.get_running_loop():
-            raise RuntimeError("this client belongs to another event loop: create one for each loop")
         if self._connection and self._connection.is_open:
             return self._connection
         if self._connecting is None or self._connecting.done():

@@ -1,18 +1,20 @@
 """The operations of a space."""
 
 import asyncio
+import contextlib
 import math
 import time
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from decimal import Decimal
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any, Generic, TypeAlias, TypeVar, cast
 
 from ._connection import LOG, Connection, Request
 from ._entries import Batch, Entry, Page, Written, parse_entry, parse_time, parse_written
-from ._errors import Error, LeaseLost, OutcomeUnknown
+from ._errors import Closed, Error, LeaseLost, OutcomeUnknown, Rejected, VersionConflict
+from ._lease import Lease
 from ._session import Session, key_or_random
 from ._streams import Feed, LiveCopy, Watch
-from ._wire import Duration, Message, encode, milliseconds, present, seconds
+from ._wire import Duration, Message, delay_ms, encode, milliseconds, present, seconds
 
 T = TypeVar("T")
 Where: TypeAlias = Mapping[str, object]
@@ -20,6 +22,9 @@ Where: TypeAlias = Mapping[str, object]
 # The longest wait that a gateway accepts. Longer waits take several requests.
 WAIT_MAX_S = 60
 LEASE_S = 30
+# An idle worker notices its `stop` event within this time.
+WORKER_WAIT_S = 5
+OUTAGE_PAUSE_S = 1
 
 
 class Space(Generic[T]):
@@ -48,10 +53,15 @@ class Space(Generic[T]):
         *,
         ttl: Duration | None = None,
         if_version: int | None = None,
+        delay: Duration = 0,
         idempotency_key: str | None = None,
     ) -> Written:
-        """Creates or replaces an entry. Without `ttl`, it gets the space's default lifetime; `math.inf` is none."""
-        data = self._data(key=key, ttl_ms=milliseconds(ttl), if_version=if_version) | {"value": value}
+        """Creates or replaces an entry. Without `ttl`, it gets the space's default lifetime; `math.inf` is none.
+
+        No take gets the entry before `delay` has passed.
+        """
+        data = self._data(key=key, ttl_ms=milliseconds(ttl), if_version=if_version, delay_ms=delay_ms(delay))
+        data["value"] = value
         return parse_written(await self._session.command("space_write", data, idempotency_key))
 
     async def patch(
@@ -73,11 +83,12 @@ class Space(Generic[T]):
         by: float | Decimal = 1,
         *,
         field: str | None = None,
+        if_version: int | None = None,
         ttl: Duration | None = None,
         idempotency_key: str | None = None,
     ) -> Written:
         """Adds to the value, or to the field at a dotted path. An absent entry starts at 0, and gets `ttl`."""
-        data = self._data(key=key, by=by, field=field, ttl_ms=milliseconds(ttl))
+        data = self._data(key=key, by=by, field=field, if_version=if_version, ttl_ms=milliseconds(ttl))
         return parse_written(await self._session.command("space_increment", data, idempotency_key))
 
     async def delete(self, key: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> bool:
@@ -204,9 +215,79 @@ class Space(Generic[T]):
         reply = await self._session.command("space_renew", data, idempotency_key)
         entry.version, entry.leased_until = reply["version"], parse_time(reply["leased_until"])
 
-    async def release(self, entry: Entry[T], *, idempotency_key: str | None = None) -> None:
-        """Returns a leased entry, for the next taker."""
-        await self._session.command("space_release", self._data(key=entry.key, version=entry.version), idempotency_key)
+    async def release(self, entry: Entry[T], *, delay: Duration = 0, idempotency_key: str | None = None) -> None:
+        """Returns a leased entry, which can be taken again after `delay`."""
+        data = self._data(key=entry.key, version=entry.version, delay_ms=delay_ms(delay))
+        await self._session.command("space_release", data, idempotency_key)
+
+    @contextlib.asynccontextmanager
+    async def lock(self, key: str, *, lease: Duration = LEASE_S, wait: Duration = math.inf) -> AsyncIterator[Lease[T]]:
+        """Holds a lock for an `async with` block, or raises TimeoutError after `wait`. It is not reentrant.
+
+        A lost lease cancels the block and raises LeaseLost. Needs the rights to write and take.
+        """
+        held, has_failed = await self._acquire(key, lease, wait), True
+        try:
+            async with held._guard():
+                yield held
+            has_failed = False
+        finally:
+            await held._unlock(has_failed)
+
+    async def work(
+        self,
+        handler: Callable[[Lease[T]], Awaitable[object]],
+        *,
+        prefix: str | None = None,
+        where: Where | None = None,
+        group: str | None = None,
+        lease: Duration = LEASE_S,
+        stop: asyncio.Event | None = None,
+    ) -> None:
+        """Runs `handler` for one job after another, also across outages, until `stop` is set or the client closes.
+
+        A return acknowledges the job. An exception is logged, and the job returns with backoff.
+        A lost lease is logged, and cancels the handler.
+        """
+        with contextlib.suppress(Closed):
+            while not (stop and stop.is_set()):
+                if job := await self._next_job(lease, prefix=prefix, where=where, group=group):
+                    try:
+                        async with job._guard():
+                            await handler(job)
+                    except BaseException as error:
+                        await job._settle(error)
+                        if not isinstance(error, Exception):
+                            raise
+                    else:
+                        await job._settle(None)
+
+    async def _acquire(self, key: str, lease: Duration, wait: Duration) -> Lease[T]:
+        end = time.monotonic() + seconds(wait)
+        while True:
+            with contextlib.suppress(VersionConflict):
+                await self.write(key, cast(T, None), ttl=math.inf, if_version=0)
+            if held := await self._hold(lease, min(max(0, end - time.monotonic()), WAIT_MAX_S), key=key):
+                return held
+            if time.monotonic() >= end:
+                raise TimeoutError(f"the lock {key!r} is held by another caller: try again, or pass a longer `wait`")
+
+    async def _next_job(self, lease: Duration, **selection: Any) -> Lease[T] | None:
+        try:
+            return await self._hold(lease, WORKER_WAIT_S, **selection)
+        except Error as error:
+            if self._session.is_closed:
+                raise Closed("the client is closed") from error
+            if isinstance(error, Rejected) and error.code != "quota_exceeded":
+                raise
+            LOG.warning("a worker of %s could not take a job, and keeps trying: %s", self.name, error)
+            await asyncio.sleep(OUTAGE_PAUSE_S)
+            return None
+
+    async def _hold(self, lease: Duration, wait_s: float, **selection: Any) -> Lease[T] | None:
+        length_s, sent_at = seconds(lease), time.monotonic()
+        entry = await self.take(lease=length_s, wait=wait_s, **selection)
+        return await Lease(self, entry, length_s, sent_at)._start() if entry else None
 
     def watch(self, *, prefix: str | None = None, where: Where | None = None, cursor: str | None = None) -> Watch[T]:
         """The matching entries, then their changes. `cursor` continues an earlier watch with the same filter."""

@@ -54,6 +54,12 @@ def seconds(duration: Duration) -> float:
     return value
 
 
+def delay_ms(delay: Duration) -> int | None:
+    if seconds(delay) == math.inf:
+        raise ValueError("a delay must be finite")
+    return math.ceil(seconds(delay) * 1000) or None
+
+
 def milliseconds(duration: Duration | None) -> int | None:
     """Converts a lifetime or a lease. Rounds up, because 0 means no expiry in the protocol."""
     if duration is None:

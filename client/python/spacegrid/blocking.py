@@ -1,76 +1,32 @@
 """The same API without `await`. A background thread runs the connection, and any number of threads can share it."""
 
 import asyncio
+import contextlib
 import functools
+import inspect
+import math
 import os
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from typing import Any, Generic, ParamSpec, Self, TypeVar
 from uuid import UUID
 
-from . import _client, _space, _streams
+from . import _client, _lease, _space, _streams
 from ._errors import Closed
 from ._gateways import Token, Trust
+from ._runner import Runner
+from ._space import LEASE_S, Where
 from ._wire import Duration, seconds
 
-__all__ = ["Client", "Entity", "Space", "Stream"]
+__all__ = ["Client", "Entity", "Lease", "Space", "Stream"]
 
 P = ParamSpec("P")
+R = TypeVar("R")
 T = TypeVar("T")
 
 
-class _Runner:
-    """An event loop in a thread. It starts on first use, so a server can create a client before it forks."""
-
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._started: tuple[asyncio.AbstractEventLoop, threading.Thread] | None = None
-        self._pid: int | None = None
-        self._calls: set[asyncio.Task[Any]] = set()
-        self._is_closed = False
-
-    def run(self, work: Callable[[], Awaitable[T]]) -> T:
-        async def call() -> T:
-            if task := asyncio.current_task():
-                self._calls.add(task)
-                task.add_done_callback(self._calls.remove)
-            return await work()
-
-        if self._pid not in (None, os.getpid()):
-            raise RuntimeError("this client was used before the process forked: create one in each process")
-        with self._lock:
-            if self._is_closed:
-                raise Closed("the client is closed")
-            if self._started is None:
-                loop = asyncio.new_event_loop()
-                thread = threading.Thread(target=loop.run_forever, name="spacegrid", daemon=True)
-                thread.start()
-                self._started, self._pid = (loop, thread), os.getpid()
-            future = asyncio.run_coroutine_threadsafe(call(), self._started[0])
-        try:
-            return future.result()
-        finally:
-            # Ends the call after a KeyboardInterrupt.
-            future.cancel()
-
-    def close(self, client: _client.Client) -> None:
-        async def finish() -> None:
-            await client.close()
-            # Each waiting thread must get its error before the loop stops.
-            await asyncio.gather(*self._calls, return_exceptions=True)
-            await asyncio.get_running_loop().shutdown_asyncgens()
-
-        # After a fork, the connection belongs to the parent.
-        if self._pid not in (None, os.getpid()):
-            return
-        with self._lock:
-            started, self._started, self._is_closed = self._started, None, True
-        if started:
-            loop, thread = started
-            asyncio.run_coroutine_threadsafe(finish(), loop).result()
-            loop.call_soon_threadsafe(loop.stop)
-            thread.join()
-            loop.close()
+class _Runner(Runner):
+    """Wraps async methods, and keeps their signatures."""
 
     def call(self, method: Callable[P, Awaitable[T]]) -> Callable[P, T]:
         @functools.wraps(method)
@@ -105,10 +61,17 @@ class Stream(Generic[T]):
     def __init__(self, runner: _Runner, stream: _streams.Stream[T]) -> None:
         self._runner = runner
         self._stream = stream
+        self._pid: int | None = None
+
+    def _run(self, work: Callable[[], Awaitable[R]]) -> R:
+        self._pid = self._pid or os.getpid()
+        if self._pid != os.getpid():
+            raise RuntimeError("this watch was opened before the process forked: open one in each process")
+        return self._runner.run(work)
 
     @property
     def is_live(self) -> bool:
-        return self._stream.is_live
+        return self._pid == os.getpid() and self._stream.is_live
 
     @property
     def cursor(self) -> str | None:
@@ -121,16 +84,17 @@ class Stream(Generic[T]):
             async with asyncio.timeout(None if timeout is None else seconds(timeout)):
                 return await self._stream.next()
 
-        return self._runner.run(read)
+        return self._run(read)
 
     def close(self) -> None:
         try:
-            self._runner.run(self._stream.close)
+            if self._pid in (None, os.getpid()):
+                self._run(self._stream.close)
         except Closed:
             return
 
     def __enter__(self) -> Self:
-        self._runner.run(self._stream.__aenter__)
+        self._run(self._stream.__aenter__)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -146,10 +110,32 @@ class Stream(Generic[T]):
             raise StopIteration from None
 
 
+class Lease(Generic[T]):
+    """See `spacegrid.Lease`. A lost lease cannot interrupt blocking code, so call `check` between steps."""
+
+    def __init__(self, runner: _Runner, lease: _lease.Lease[T]) -> None:
+        self._lease = lease
+        self.key, self.value, self.token, self.deliveries = lease.key, lease.value, lease.token, lease.deliveries
+        self.check = lease.check
+        self.patch = runner.call(lease.patch)
+        self.ack = runner.call(lease.ack)
+        self.release = runner.call(lease.release)
+
+    @property
+    def remaining(self) -> float:
+        return self._lease.remaining
+
+    @property
+    def is_held(self) -> bool:
+        return self._lease.is_held
+
+
 class Space(Generic[T]):
     """See `spacegrid.Space`."""
 
     def __init__(self, runner: _Runner, space: _space.Space[T]) -> None:
+        self._runner = runner
+        self._space = space
         self.name = space.name
         self.read = runner.call(space.read)
         self.write = runner.call(space.write)
@@ -165,6 +151,47 @@ class Space(Generic[T]):
         self.query_all = runner.iterator(space.query_all)
         self.watch = runner.stream(space.watch)
         self.live_copy = runner.stream(space.live_copy)
+
+    @contextlib.contextmanager
+    def lock(self, key: str, *, lease: Duration = LEASE_S, wait: Duration = math.inf) -> Iterator[Lease[T]]:
+        """See `spacegrid.Space.lock`. If the lease was lost, the end of the block raises LeaseLost."""
+        held, has_failed = self._runner.run(lambda: self._space._acquire(key, lease, wait), undo=self._abandon), True
+        try:
+            yield Lease(self._runner, held)
+            has_failed = False
+        finally:
+            self._runner.run(lambda: held._unlock(has_failed))
+
+    def work(
+        self,
+        handler: Callable[[Lease[T]], object],
+        *,
+        prefix: str | None = None,
+        where: Where | None = None,
+        group: str | None = None,
+        lease: Duration = LEASE_S,
+        stop: threading.Event | None = None,
+    ) -> None:
+        """See `spacegrid.Space.work`. The handler runs in the calling thread."""
+        take = functools.partial(self._space._next_job, lease, prefix=prefix, where=where, group=group)
+        with contextlib.suppress(Closed):
+            while not (stop and stop.is_set()):
+                if job := self._runner.run(take, undo=self._abandon):
+                    settle = self._runner.call(job._settle)
+                    try:
+                        if inspect.isawaitable(handler(Lease(self._runner, job))):
+                            raise TypeError("an async handler needs spacegrid.Client, not the blocking client")
+                    except BaseException as error:
+                        settle(error)
+                        if not isinstance(error, Exception):
+                            raise
+                    else:
+                        settle(None)
+
+    def _abandon(self, held: _lease.Lease[T] | None) -> None:
+        """A lease that arrives as its caller is interrupted would otherwise be renewed for ever."""
+        if held:
+            self._space._session.spawn(held._unlock(has_failed=True))
 
 
 class Entity:
@@ -196,6 +223,7 @@ class Client:
         )
         self._runner = _Runner()
         self.call = self._runner.call(self._client.call)
+        self.whoami = self._runner.call(self._client.whoami)
         self.items = self._runner.iterator(self._client.items)
         self.subscribe = self._runner.stream(self._client.subscribe)
 
@@ -206,7 +234,7 @@ class Client:
         return Entity(self._runner, self._client.entity(address))
 
     def close(self) -> None:
-        self._runner.close(self._client)
+        self._runner.close(self._client.close)
 
     def __enter__(self) -> Self:
         return self

@@ -195,13 +195,50 @@ class Calls(Relayed):
             self.assertEqual(list(grid.items("auctions")), [])
         self.assertEqual(rest.result(), [])
         self.assertRaises(spacegrid.Closed, counter.query, "get")
-        self.assertNotIn("spacegrid", [thread.name for thread in threading.enumerate()])
 
 
 class Spaces(Relayed):
     def create(self, name: str, *options: str) -> spacegrid.Space[Any]:
         cli("space", "create", name, "--read=manager", "--write=manager", "--take=manager", *options)
         return self.grid.space(name)
+
+    async def test_a_lost_lock_cancels_its_block_and_a_failed_job_returns(self) -> None:
+        space = self.create("held")
+        with self.assertRaises(spacegrid.LeaseLost):
+            async with space.lock("lock", lease=2):
+                await space.delete("lock")
+                await asyncio.Event().wait()
+        stop = asyncio.Event()
+
+        async def handle(job: spacegrid.Lease[Any]) -> None:
+            if not job.value:
+                await job.patch({"step": 1})
+                await job.patch({"step": 2})
+                raise ValueError("the first attempt fails")
+            stop.set()
+
+        await space.write("job", {}, delay=0.01)
+        with self.assertLogs("spacegrid", logging.ERROR):
+            await space.work(handle, prefix="job", stop=stop)
+        self.assertIsNone(await space.read("job"))
+        self.assertEqual((await self.grid.whoami())["user"], USER)
+
+    def test_a_forked_child_has_its_own_connection_and_not_the_lock(self) -> None:
+        self.create("forked")
+        with blocking.Client(TLS_URL, token=TOKEN, ca=CA) as grid:
+            space, stop = grid.space("forked"), threading.Event()
+            with space.lock("lock") as lock:
+                if not (child := os.fork()):
+                    try:
+                        space.write("child", [lock.is_held, 6.022e23])
+                        grid.close()
+                    finally:
+                        os._exit(0)
+                os.waitpid(child, 0)
+                self.assertRaises(TimeoutError, space.lock("lock", wait=0).__enter__)
+            self.assertEqual([entry.value for entry in space.query_all(prefix="child")], [[False, 6.022e23]])
+            space.work(lambda _: stop.set(), prefix="child", stop=stop)
+            self.assertIsNone(space.read("child"))
 
     async def test_entries_batches_and_pages(self) -> None:
         space = self.create("things", "--index=n", "--ttl=1h")

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use uuid::Uuid;
@@ -25,6 +25,18 @@ use crate::message::{Quoted, Request};
 
 /// Retries must end before the grid forgets their idempotency key, after ten minutes.
 const DEADLINE_MAX: Duration = Duration::from_secs(8 * 60);
+
+/// The caller as the grid sees it.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub struct Caller {
+    /// The ID that spaces and units see; `None` without a token.
+    pub user: Option<Uuid>,
+    /// Built-in roles, and those of spaces and units as `NAME:ROLE`.
+    pub roles: Vec<String>,
+    /// The end of the token's lifetime, in RFC 3339.
+    pub expires_at: Option<String>,
+}
 
 /// One user's connection to a grid, for concurrent calls and for [spaces](crate::spaces).
 ///
@@ -78,6 +90,12 @@ impl SharedClient {
     ) -> Result<R, Error> {
         let data = encode(data).map_err(|error| Error::unsendable(&error))?;
         self.request(name, data, Kind::Command).await
+    }
+
+    /// Gets the user ID and the roles that the grid has derived from this client's identity.
+    pub async fn whoami(&self) -> Result<Caller, Error> {
+        let data = "{}".to_owned();
+        self.request("get_caller", data, Kind::Query).await
     }
 
     pub(crate) fn new_id(&self) -> u64 {

@@ -20,11 +20,13 @@
 //! # }
 //! ```
 
+mod lease;
 mod replies;
 mod requests;
 mod space;
 mod watch;
 
+pub use lease::Lease;
 pub use replies::{BatchResult, Entry, Incremented, Page, Written};
 pub use requests::{Batch, Filter, Options, Query, Take};
 pub use space::Space;

@@ -69,6 +69,7 @@ impl Fields {
 pub struct Options {
     ttl_ms: Option<u64>,
     if_version: Option<u64>,
+    delay_ms: Option<u64>,
 }
 
 impl Options {
@@ -80,6 +81,12 @@ impl Options {
     /// Lets the entry expire after this time, which counts as at least a millisecond.
     pub fn ttl(mut self, ttl: Duration) -> Self {
         self.ttl_ms = Some(millis(ttl).max(1));
+        self
+    }
+
+    /// Lets no take get the entry before this time has passed. A patch rejects it.
+    pub fn delay(mut self, delay: Duration) -> Self {
+        self.delay_ms = (!delay.is_zero()).then(|| millis(delay));
         self
     }
 
@@ -102,6 +109,7 @@ impl Options {
 
     pub(super) fn add_to(self, fields: Fields) -> Fields {
         let fields = fields.optional("ttl_ms", self.ttl_ms);
+        let fields = fields.optional("delay_ms", self.delay_ms);
         fields.optional("if_version", self.if_version)
     }
 }
@@ -243,7 +251,7 @@ pub struct Take {
     key: Option<String>,
     filter: Filter,
     group: Option<String>,
-    lease: Option<Duration>,
+    pub(super) lease: Option<Duration>,
     pub(super) wait: Duration,
 }
 

@@ -54,6 +54,10 @@ struct Found<T> {
 }
 
 impl<T> Space<T> {
+    pub(super) fn with_type<U>(&self) -> Space<U> {
+        self.client.space(&self.name)
+    }
+
     fn fields(&self) -> Fields {
         Fields::default().with("space", &*self.name)
     }
@@ -136,7 +140,7 @@ impl<T> Space<T> {
         Ok(reply.results)
     }
 
-    /// Deletes a leased entry whose work is done. Fails with `lease_lost` if the lease has ended or the entry has changed.
+    /// Deletes a leased entry whose work is done. Fails with `lease_lost` if the lease has ended.
     pub async fn ack(&self, entry: &Entry<T>) -> Result<(), Error> {
         let _: IgnoredAny = self.command("space_ack", self.leased(entry)).await?;
         Ok(())
@@ -158,7 +162,13 @@ impl<T> Space<T> {
 
     /// Ends the lease, so that the entry can be taken again.
     pub async fn release(&self, entry: &Entry<T>) -> Result<(), Error> {
-        let _: IgnoredAny = self.command("space_release", self.leased(entry)).await?;
+        self.release_after(entry, Duration::ZERO).await
+    }
+
+    /// Ends the lease now. The entry can be taken again after `delay`.
+    pub async fn release_after(&self, entry: &Entry<T>, delay: Duration) -> Result<(), Error> {
+        let fields = Options::new().delay(delay).add_to(self.leased(entry));
+        let _: IgnoredAny = self.command("space_release", fields).await?;
         Ok(())
     }
 }
@@ -242,7 +252,8 @@ impl<T: DeserializeOwned> Space<T> {
             let entry = self
                 .entry("space_take", fields, Kind::Take { space, wait })
                 .await?;
-            if entry.is_some() || wait == left {
+            // A repeated take whose lease has ended returns early.
+            if entry.is_some() || started.elapsed() >= take.wait {
                 return Ok(entry);
             }
         }

@@ -89,6 +89,21 @@ do {
 await assert.rejects(space.ack(job), { code: "lease_lost" });
 await space.ack(await space.take({ prefix: "{g}" }));
 
+await space.lock("lock", () => assert.rejects(space.lock("lock", () => {}, { waitMs: 0 }), { code: "deadline_exceeded" }));
+const lost = space.lock("lock", (lock) => Promise.all([once(lock.signal, "abort"), space.delete("lock")]), { leaseMs: 2_000 });
+await assert.rejects(lost, { code: "lease_lost" });
+
+const numbers = [6.022e23, 1e20, 2 ** 80, 1e300, 10n ** 20n, 3n ** 100n];
+await space.write("video", { numbers }, { delayMs: 1 });
+const stop = new AbortController();
+await space.work(async (held) => {
+  await held.patch({ progress: 50 });
+  assert.deepEqual(held.value.numbers, numbers);
+  stop.abort();
+}, { prefix: "video", signal: stop.signal, onError: assert.ifError });
+assert.equal(await space.read("video"), null);
+assert.equal((await grid.whoami()).user, "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69");
+
 const unfinished = space.take({ key: "never", waitMs: Infinity });
 grid.close();
 await assert.rejects(unfinished, { code: "aborted" });

@@ -114,6 +114,33 @@ async fn leases(space: &Space<u64>) -> Result<(), Error> {
     Ok(())
 }
 
+async fn locks_and_workers(space: &Space) -> Result<(), Error> {
+    let first = space.lock("lock", HOUR, HOUR).await?.expect("free");
+    assert!(space.lock("lock", HOUR, Duration::ZERO).await?.is_none());
+    drop(first);
+    let second = space.lock("lock", Duration::from_secs(2), HOUR).await?;
+    let second = second.expect("released");
+    space.delete("lock").await?;
+    assert_rejected(
+        second.guard(std::future::pending::<()>()).await,
+        "lease_lost",
+    );
+
+    space.write("video", &json!({})).await?;
+    let mut copy = space.live_copy(&Filter::prefix("video")).await?;
+    let take = Take::key("video");
+    let mut worker = Box::pin(space.work(&take, |job| async move {
+        job.patch(&json!({"mass": 6.022e23})).await
+    }));
+    while !copy.entries().is_empty() {
+        tokio::select! {
+            result = &mut worker => panic!("the worker ended: {result:?}"),
+            changed = copy.changed() => { changed?; }
+        }
+    }
+    Ok(())
+}
+
 /// The connection is cut again and again while increments are in flight.
 async fn failover(grid: &Grid) -> Result<(), Error> {
     let target = Gateways::new([grid.gateway(0)])?
@@ -218,6 +245,9 @@ async fn the_rust_and_javascript_clients_use_spaces_across_lost_connections() {
         .expect("entries");
     let leased = timeout(TIMEOUT, Box::pin(leases(&client.space("jobs")))).await;
     leased.expect("in time").expect("leases");
+    let held = timeout(TIMEOUT, Box::pin(locks_and_workers(&client.space("jobs")))).await;
+    held.expect("in time").expect("locks and workers");
+    assert!(client.whoami().await.expect("a caller").user.is_some());
     let failed_over = timeout(TIMEOUT, Box::pin(failover(&grid))).await;
     failed_over.expect("in time").expect("failover");
     javascript(&grid, folder.path()).await;
