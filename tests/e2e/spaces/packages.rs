@@ -72,8 +72,8 @@ async fn the_installed_wheel_and_npm_package_run_the_guide() {
     let report = run(&mut try_docs, &data).await;
     // The script only lists a command whose Python package is missing.
     assert!(!report.contains("not run"), "{report}");
-    let last = running.run(&["space", "get", "tasks", "paint"]).done();
-    assert_eq!(last["value"]["status"], "done");
+    let delayed = running.run(&["space", "get", "jobs", "mail/bob"]).done();
+    assert_eq!(delayed["value"]["to"], "bob");
     running.stop().await;
 }
 
@@ -114,4 +114,22 @@ async fn the_python_client_batches_fails_over_and_resumes_with_tokens_and_tls() 
         .env("GRID_CA", format!("{certs}/ca.crt"));
     run(&mut python, &data).await;
     running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lock_has_one_holder_across_a_stall_and_a_kill() {
+    let Some(websockets) = websockets_wheel() else {
+        return;
+    };
+    let mut python = Command::new(std::env::var("TEST_PYTHON").unwrap_or("python3".to_owned()));
+    python
+        .arg(in_project("scripts/lock-drill"))
+        .arg(grid_command().get_program())
+        .arg("--short")
+        .env("PYTHONDONTWRITEBYTECODE", "1")
+        .env("PYTHONPATH", websockets);
+    // The drill has its own timeouts, after which it stops its grid.
+    let output = python.output().await.expect("Python starts");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{errors}");
 }
