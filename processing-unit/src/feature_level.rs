@@ -27,6 +27,8 @@ pub const LEVEL_SPACES: u16 = 29;
 pub const LEVEL_RECOVERY: u16 = 32;
 /// Holders update leased entries, waiters take turns, spaces can forget, and services and owners have their own rights.
 pub const LEVEL_LEASES: u16 = 33;
+/// Units' indexes follow migrations, limits throttle the offender, operators end requests, and handlers get claims.
+pub const LEVEL_UNIT_CHANGES: u16 = 34;
 
 /// The newest level of a grid without applications. Released grids of that kind are at level 30.
-pub const LEVEL_NEWEST: u16 = LEVEL_LEASES;
+pub const LEVEL_NEWEST: u16 = LEVEL_UNIT_CHANGES;
