@@ -28,7 +28,7 @@ use crate::spaces::Table;
 use crate::store::{TaskError, Timer, TimerId, cell};
 
 /// The part of the background share that the sweep may use, and likewise the freeing of deleted entities.
-const MAINTENANCE_SHARE_PERCENT: u64 = 40;
+pub(super) const MAINTENANCE_SHARE_PERCENT: u64 = 40;
 
 #[derive(Clone, Copy)]
 enum StepKind {

@@ -17,7 +17,7 @@ use crate::store::cell::{self, RowRef};
 use crate::store::{Access, CellRef, Cost, Draft, Entity, Member, Migrator, Seed, ShapeId};
 
 /// A full entity must be able to gain a field, and to lose it again in a rollback.
-const WHOLE_BYTES_MAX: u64 = 2 * ENTITY_BYTES_MAX;
+pub(super) const WHOLE_BYTES_MAX: u64 = 2 * ENTITY_BYTES_MAX;
 /// The cost of finding a row's migrations.
 const CONVERSION_FUEL: u64 = 300;
 

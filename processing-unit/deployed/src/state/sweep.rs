@@ -23,11 +23,11 @@ use crate::store::{CellRef, Cost, Draft, Migrator, TimerId};
 /// A step ends once it has used this much fuel, which takes about half a millisecond.
 const SLICE_FUEL: u64 = 100_000;
 /// The cost of visiting or freeing a cell. Fuel sets the pace of a pass, so a low price takes time from the partition's requests.
-const CELL_FUEL: u64 = 1_000;
+pub(super) const CELL_FUEL: u64 = 1_000;
 /// Filling an index writes all over large trees, and misses the processor's caches. It costs this many times a call's price.
-const INDEX_WEIGHT: u64 = 4;
+pub(super) const INDEX_WEIGHT: u64 = 4;
 /// The cost of each byte of a row that is emitted again.
-const BYTE_FUEL: u64 = 4;
+pub(super) const BYTE_FUEL: u64 = 4;
 /// A deleted entity with at most this many cells is freed at once.
 const FREED_AT_ONCE_MAX: usize = 100;
 
@@ -288,7 +288,7 @@ impl UnitContext<'_> {
 }
 
 /// The rows of a full entity must be able to gain a field, so a migration may double the largest size.
-fn check_growth(draft: &Draft, old: &str, new: Json) -> Result<Json, Failure> {
+pub(super) fn check_growth(draft: &Draft, old: &str, new: Json) -> Result<Json, Failure> {
     let bytes_max = 2 * LARGE_ENTITY_BYTES_MAX;
     if new.as_str().len() <= old.len() || draft.totals().bytes() < bytes_max {
         return Ok(new);
