@@ -46,7 +46,7 @@ pub(crate) struct IssueArgs {
     /// File with the secret key that signs tokens issued by the grid [default: the key in the data directory]
     #[arg(long, value_name = "FILE")]
     identity_key: Option<PathBuf>,
-    /// The gateways' settings file, which limits --ttl [default: ask a gateway; 24h if none answers]
+    /// The gateways' settings file, which limits --ttl [default: ask a gateway]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 }
@@ -115,7 +115,7 @@ async fn reported_life_max_s(context: &Context) -> Option<u64> {
     None
 }
 
-/// Refuses a lifetime that the gateways would reject.
+/// Refuses a lifetime that the gateways would reject. If their limit is unknown, it only warns: scripts issue tokens offline.
 async fn check_lifetime(build: Build, context: &Context, args: &IssueArgs) -> Result<(), Failure> {
     let known = match args.config.as_deref() {
         Some(file) => {
@@ -128,12 +128,14 @@ async fn check_lifetime(build: Build, context: &Context, args: &IssueArgs) -> Re
     if args.ttl <= max_s {
         return Ok(());
     }
-    let advice = match known {
-        Some(_) => "",
-        None => ". No gateway reported that setting: if you have raised it, pass --url or --config",
-    };
+    if known.is_none() {
+        eprintln!(
+            "warning: gateways reject tokens that last longer than {max_s}s, unless you have raised gateway.identity.token_life_max_s; pass --url or --config to check"
+        );
+        return Ok(());
+    }
     Err(Failure::Usage(format!(
-        "gateways reject tokens that last longer than {max_s}s: shorten --ttl, or raise gateway.identity.token_life_max_s{advice}"
+        "gateways reject tokens that last longer than {max_s}s: shorten --ttl, or raise gateway.identity.token_life_max_s"
     )))
 }
 
