@@ -5,6 +5,7 @@
 //! run.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use axum::http::Method;
 use grid_core::PartitionId;
@@ -276,7 +277,7 @@ fn finish(admitted: AdmittedCall, kind: Kind, mut called: Called) -> Result<Outp
     })
 }
 
-/// Rejects misplaced fields and commands of a throttled unit, then builds the idempotent operation.
+/// Rejects misplaced fields and throttled commands, then builds the idempotent operation.
 fn prepare(
     context: &CallContext<'_>,
     admitted: &AdmittedCall,
@@ -293,12 +294,10 @@ fn prepare(
         };
         effective.check(&call.input).map_err(Failure::bad_request)?;
     }
-    if let Some(wait_ms) = unit.throttled_ms(partition) {
+    let parties = (user.0, call.to.key);
+    if let Err((who, wait_ms)) = unit.throttles(partition).admit(parties, Instant::now()) {
         unit.count(Kind::Command, &Outcome::Busy(String::new()), 0);
-        return Err(busy(
-            "the unit has used up its share of the partition's time",
-            wait_ms,
-        ));
+        return Err(busy(who.reason(), wait_ms));
     }
     let key = grid.command_key(user, context.by.key)?;
     // A generated idempotency key is never reused, so it needs no fingerprint.
@@ -328,13 +327,15 @@ async fn command(
     };
     let result = match charged {
         Ok(()) => {
+            let parties = (user.0, call.to.key);
             let (by, command) = (Actor::new(user, false), units::Command::Call(call).into());
             let Done::Units(Reply::Called(called)) =
                 operation.execute(&shared.grid, by, command).await?
             else {
                 return Err(Failure::unexpected("a unit's reply was expected"));
             };
-            unit.throttle(partition, called.wait_ms);
+            unit.throttles(partition)
+                .record(parties, &called, Instant::now());
             Ok(called)
         }
         Err(exceeded) => Err(exceeded),

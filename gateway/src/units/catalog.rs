@@ -13,7 +13,7 @@ use futures_util::future::select_ok;
 use grid::Read;
 use grid_core::{Cursor, PartitionId, SlotLayout};
 use metrics::Counter;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use processing_unit::LEVEL_UNITS;
 use processing_unit::messages::{Answer, DomainQuery};
 use processing_unit::units::limits::UNITS_MAX;
@@ -25,12 +25,11 @@ use processing_unit::units::{
 use uuid::Uuid;
 
 use super::outcomes::{OUTCOMES, OutcomeLabel, outcome_label};
+use super::throttles::Throttles;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 
-/// While a unit is throttled, one command at a time tests whether it still is. The next may follow after this long.
-const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// The maximum age of an entry for decisions that the partition does not check again: quotas, and the types in query strings.
 const RECENT_AGE_MAX: Duration = Duration::from_secs(1);
 /// A lookup that any partition can answer turns to the next one after this long.
@@ -81,8 +80,8 @@ pub(crate) struct CachedUnit {
     pub(super) limits: Limits,
     /// When the query that last confirmed this entry began.
     checked_at: Mutex<Instant>,
-    /// For each partition, the time until which commands are refused.
-    throttles: Vec<Mutex<Option<Instant>>>,
+    /// By partition.
+    throttles: Vec<Mutex<Throttles>>,
     /// Call counters by outcome: commands at index 0, queries at index 1.
     calls: [[Counter; OUTCOMES.len()]; 2],
     fuel: Counter,
@@ -162,21 +161,8 @@ impl CachedUnit {
         &self.manifest.entities[entity].items[item]
     }
 
-    /// The time for which the partition's commands are still refused, in ms.
-    pub(super) fn throttled_ms(&self, partition: PartitionId) -> Option<u64> {
-        let mut throttle = self.throttles[partition.0 as usize].lock();
-        let until = (*throttle)?;
-        let now = Instant::now();
-        if until <= now {
-            *throttle = Some(now + PROBE_INTERVAL);
-            return None;
-        }
-        Some((until - now).as_millis() as u64 + 1)
-    }
-
-    pub(super) fn throttle(&self, partition: PartitionId, wait_ms: u64) {
-        let until = (wait_ms > 0).then(|| Instant::now() + Duration::from_millis(wait_ms));
-        *self.throttles[partition.0 as usize].lock() = until;
+    pub(super) fn throttles(&self, partition: PartitionId) -> MutexGuard<'_, Throttles> {
+        self.throttles[partition.0 as usize].lock()
     }
 
     pub(super) fn count(&self, kind: Kind, outcome: &Outcome, fuel: u64) {

@@ -8,6 +8,7 @@ mod find;
 mod input;
 mod outcomes;
 pub(crate) mod routes;
+mod throttles;
 
 pub(crate) use callers::{charge, identity, refresh_quotas, with_space_quotas};
 pub use calls::calls;

@@ -61,7 +61,10 @@ pub const LARGE_ENTITY_BYTES_MAX: u64 = 128 << 20;
 pub const ENTITY_BYTES_MAX: u64 = 256 << 10;
 /// The bytes that each stored value or timer adds to a logical size, besides its key and its JSON.
 pub const ENTRY_OVERHEAD_BYTES: u64 = 64;
-/// The default limit on the logical size of a unit's entities in one partition; see [`Limits`].
+/// The default limit on the logical size of a unit's entities in one partition. It leaves room beside a full entity, even after a
+/// migration has doubled that.
+pub const LARGE_UNIT_BYTES_MAX: u64 = 4 * LARGE_ENTITY_BYTES_MAX;
+/// The same for a space, and for a unit below `LEVEL_UNIT_CHANGES`.
 pub const UNIT_BYTES_MAX: u64 = 128 << 20;
 
 /// The logical size of a group plus the other entities in its slot. Snapshots encode and decode each slot in one buffer.
@@ -160,6 +163,13 @@ pub struct Limits {
 }
 
 impl Limits {
+    /// Fills in [`LARGE_UNIT_BYTES_MAX`], unless the operator has set a value.
+    #[must_use]
+    pub fn with_large_unit_default(mut self) -> Self {
+        self.unit_bytes.get_or_insert(LARGE_UNIT_BYTES_MAX);
+        self
+    }
+
     /// The operator's value, or [`LARGE_ENTITY_BYTES_MAX`].
     #[must_use]
     pub fn entity_bytes(&self) -> u64 {

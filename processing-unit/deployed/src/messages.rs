@@ -15,7 +15,7 @@ use crate::interface::{Audience, Kind, Roles};
 use crate::json::Json;
 use crate::limits::Limits;
 use crate::names::Address;
-pub use crate::outcome::{Cause, Failure, Outcome};
+pub use crate::outcome::{Cause, Failure, Outcome, Throttled};
 pub use crate::release::Release;
 use crate::requests::{RequestHeader, Response};
 use crate::spaces::{self, Code, Done, EntryChange};
@@ -256,7 +256,7 @@ pub struct Called {
     pub outcome: Outcome,
     /// The fuel that the call has used.
     pub fuel: u64,
-    /// If above 0, the unit has used up its share, and further calls are refused for this long.
+    /// If above 0, the unit has used up its share, and this caller's further calls to this entity are refused for this long.
     pub wait_ms: u64,
 }
 

@@ -37,6 +37,35 @@ impl Outcome {
     }
 }
 
+/// Whose calls are refused while a unit's share of time is used up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Throttled {
+    /// Those of one caller.
+    Caller,
+    /// Those to one entity.
+    Entity,
+    /// All of them.
+    Unit,
+}
+
+impl Throttled {
+    /// The text in [`Outcome::Busy`]. Replies are hashed, so a change needs a feature level.
+    #[must_use]
+    pub const fn reason(self) -> &'static str {
+        match self {
+            Self::Caller => "your calls have used up the unit's share of the partition's time",
+            Self::Entity => "this entity has used up the unit's share of the partition's time",
+            Self::Unit => "the unit has used up its share of the partition's time",
+        }
+    }
+
+    /// The outcome of a refused call.
+    #[must_use]
+    pub fn outcome(self) -> Outcome {
+        Outcome::Busy(self.reason().to_owned())
+    }
+}
+
 /// A fault of a unit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure {

@@ -70,7 +70,7 @@ pub struct UnitStatus {
     /// Its logical size, with its index entries.
     #[serde(default, skip_serializing_if = "is_default")]
     pub largest_entity_bytes: u64,
-    /// The limits that an operator has set.
+    /// The limits that an operator has set, and the defaults that depend on the feature level.
     #[serde(default, skip_serializing_if = "is_default")]
     pub limits: Limits,
     /// Whether the unit is a space. Its entries count as entities.

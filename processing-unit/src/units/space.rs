@@ -17,7 +17,9 @@ use crate::budget;
 use crate::common::slots::SlotsView;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::{LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES};
+use crate::feature_level::{
+    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_UNIT_CHANGES,
+};
 use crate::ids::Actor;
 use crate::jobs::{JobClass, encode_body};
 use crate::messages::{self, Task};
@@ -41,6 +43,10 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
 
     fn has_fault_isolation(&self) -> bool {
         self.0.feature_level() >= LEVEL_FAULT_ISOLATION
+    }
+
+    fn has_unit_changes(&self) -> bool {
+        self.0.feature_level() >= LEVEL_UNIT_CHANGES
     }
 
     fn has_leases(&self) -> bool {

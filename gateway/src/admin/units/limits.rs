@@ -1,6 +1,7 @@
 //! Shows and sets the limits of a unit or a space. A change passes through all partitions, like a deployment.
 
 use axum::extract::Path;
+use processing_unit::LEVEL_UNIT_CHANGES;
 use processing_unit::units::{Action, Limits};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -54,6 +55,8 @@ pub(super) async fn show(shared: SharedState, Path(unit): Path<String>) -> HttpR
     let mut current_and_default = [current.limits, Limits::default()];
     if definition_of(&current).is_some() {
         current_and_default = current_and_default.map(with_space_quotas);
+    } else if shared.grid.client.feature_level() >= LEVEL_UNIT_CHANGES {
+        current_and_default = current_and_default.map(Limits::with_large_unit_default);
     }
     let [limits, defaults] = current_and_default.map(|limits| effective(&shared, &limits));
     ok(&json!({

@@ -59,6 +59,15 @@ struct Step {
     action: StepKind,
 }
 
+impl Step {
+    const fn is_task(self) -> bool {
+        matches!(
+            self.action,
+            StepKind::Timer | StepKind::Message(_) | StepKind::WaitingMessage(_)
+        )
+    }
+}
+
 impl Unit {
     /// The next steps of the three lanes that take turns: timers, messages and maintenance. Within a lane the first due step runs.
     fn lanes(
@@ -227,7 +236,22 @@ impl Units {
             Some((unit.background_share.ready_at(), name, step))
         });
         let (ready_at, name, step) = due.min_by_key(|(ready_at, _, _)| *ready_at)?;
-        (ready_at <= time).then_some((name, step))
+        (ready_at <= time).then(|| (name, self.lighter_task(name, step, time).unwrap_or(step)))
+    }
+
+    /// A due task of another entity, if `step` is a task of one that has recently used most of the share.
+    fn lighter_task(&self, name: &str, step: Step, time: Timestamp) -> Option<Step> {
+        let unit = self.registry.units.get(name)?;
+        let usage = &unit.fairness.as_ref()?.background;
+        if !step.is_task() || !usage.heavy(time).any(|key| key == step.entity) {
+            return None;
+        }
+        let mut skipped = self.suspended.clone();
+        skipped.extend(usage.heavy(time));
+        let mut lanes = unit.lanes(self.entities.summary(name), self.registry.home?, &skipped);
+        lanes.rotate_left(unit.next_lane().into());
+        let mut steps = lanes.into_iter().flatten().flatten();
+        steps.find(|other| other.is_task() && other.at <= time)
     }
 
     pub(super) fn schedule(&mut self) {
@@ -267,6 +291,14 @@ impl Units {
                 .unit
                 .background_share
                 .spend(now, fuel, rate, busy_shares);
+            if step.is_task()
+                && context.unit.background_share.is_busy(now)
+                && let Some(fairness) = &mut context.unit.fairness
+            {
+                fairness
+                    .background
+                    .charge_entity(step.entity, now, fuel, rate);
+            }
             let pace = match step.action {
                 StepKind::Sweep(_) | StepKind::Reindex if context.entry.has_large_units() => {
                     &mut context.unit.maintenance.sweep_share

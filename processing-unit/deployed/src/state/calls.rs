@@ -6,13 +6,14 @@
 use std::sync::Arc;
 
 use super::entities::Entities;
-use super::registry::LogSource;
-use super::share::{Fuel, SHARE_EXHAUSTED};
+use super::fairness::Demand;
+use super::registry::{LogSource, Unit};
+use super::share::Fuel;
 use super::versions::{Versions, unknown_unit};
 use super::{Entry, UnitContext, Units};
 use crate::interface::Kind;
 use crate::limits::{CALL_FUEL_MAX, CHAIN_MAX};
-use crate::messages::{Call, Called, Failure, Outcome, Release};
+use crate::messages::{Call, Called, Failure, Outcome, Release, Throttled};
 use crate::names::Address;
 use crate::runtime::{Frame, Inputs, Run};
 use crate::store::{Access, Cost, Member, Scope, TimerId};
@@ -114,6 +115,28 @@ impl Handler {
     }
 }
 
+impl Unit {
+    /// Who must wait, and for how many ms. `None` admits the command.
+    fn throttle(&self, demand: Demand) -> Option<(Throttled, u64)> {
+        match (&self.fairness, self.command_share.wait_ms(demand.now)) {
+            (Some(fairness), _) => fairness.commands.throttle(self.command_share, demand),
+            (None, wait_ms) => (wait_ms > 0).then_some((Throttled::Unit, wait_ms)),
+        }
+    }
+
+    fn charge(&mut self, demand: Demand, fuel: Fuel, busy_shares: u64) {
+        let (share, cost) = (&mut self.command_share, fuel.command_cost());
+        match &mut self.fairness {
+            Some(fairness) => {
+                fairness
+                    .commands
+                    .spend(share, demand, (fuel.total(), cost), busy_shares)
+            }
+            None => share.spend(demand.now, cost, demand.fuel_per_ms, busy_shares),
+        }
+    }
+}
+
 impl Units {
     pub(super) fn call(&mut self, entry: &mut dyn Entry, call: Call) -> Called {
         let now = entry.now();
@@ -135,18 +158,19 @@ impl Units {
             timer: None,
         };
         let called = self.with_unit(entry, &to.unit, |context| {
-            let (outcome, fuel) = match context.unit.command_share.wait_ms(now) {
-                0 => context.run(task),
-                _ => (Outcome::Busy(SHARE_EXHAUSTED.to_owned()), Fuel::default()),
+            let demand = Demand {
+                caller: task.inputs.caller,
+                entity: to.key,
+                now,
+                fuel_per_ms: context.unit.limits.call_share(),
+            };
+            let (outcome, fuel) = match context.unit.throttle(demand) {
+                None => context.run(task),
+                Some((who, _)) => (who.outcome(), Fuel::default()),
             };
             context.entry.spend(fuel.total());
-            context.unit.command_share.spend(
-                now,
-                fuel.command_cost(),
-                context.unit.limits.call_share(),
-                busy_shares,
-            );
-            let wait_ms = context.unit.command_share.wait_ms(now);
+            context.unit.charge(demand, fuel, busy_shares);
+            let wait_ms = context.unit.throttle(demand).map_or(0, |(_, ms)| ms);
             Called {
                 outcome,
                 fuel: fuel.total(),

@@ -146,7 +146,8 @@ impl UnitContext<'_> {
         }
         let allowance = self.check_chain(task, &effects);
         self.draft_timers(&mut effects, *allowance.as_ref().unwrap_or(&0));
-        self.check_size(effects.members.iter().map(|member| &member.draft))?;
+        self.check_size(effects.members.iter().map(|member| &member.draft))
+            .map_err(|outcome| self.wait_for_room(task, outcome))?;
         let allowance = allowance?;
         match self.entry.has_fault_isolation() {
             true => self.check_quotas(task.kind, release, &effects),
@@ -174,6 +175,29 @@ impl UnitContext<'_> {
         }
         self.send_all(release, (task.to, &others), effects, allowance);
         Ok(())
+    }
+
+    /// Makes background work wait at a size limit. Commands and requests still fail, because their senders can react.
+    fn wait_for_room(&mut self, task: &Task<'_>, outcome: Outcome) -> Outcome {
+        let waits = self.entry.has_unit_changes()
+            && matches!(task.kind, Kind::Timer | Kind::Message | Kind::Reply);
+        match outcome {
+            Outcome::Failed(Failure { message, .. }) if waits => {
+                let (entity, text) = (task.to.local_name(), format!("waiting, because {message}"));
+                // A line for every attempt would evict all others.
+                let is_logged = self
+                    .unit
+                    .logs
+                    .lines
+                    .iter()
+                    .any(|line| line.entity == entity && line.text == text);
+                if !is_logged {
+                    self.log_error(task.to, task.name, &text);
+                }
+                Outcome::Busy(message)
+            }
+            other => other,
+        }
     }
 
     fn draft_timers(&self, effects: &mut Effects, allowance: u32) {
@@ -266,7 +290,8 @@ impl UnitContext<'_> {
         &self,
         drafts: impl Iterator<Item = &'a Draft>,
     ) -> Result<(), Outcome> {
-        let (has_large_units, limits) = (self.entry.has_large_units(), &self.unit.limits);
+        let (has_large_units, limits) =
+            (self.entry.has_large_units(), self.unit.effective_limits());
         let entity_max = if has_large_units {
             limits.entity_bytes()
         } else {

@@ -378,6 +378,9 @@ impl UnitContext<'_> {
             Action::Limit(limits) => {
                 unit.limits = limits;
                 // The waits that a mistaken share has caused must not outlast its correction.
+                if let Some(fairness) = &mut unit.fairness {
+                    *fairness = Default::default();
+                }
                 (unit.command_share, unit.background_share) = Default::default();
                 (unit.maintenance.sweep_share, unit.maintenance.freeing_share) = Default::default();
             }

@@ -21,6 +21,7 @@ mod commit;
 mod delivery;
 mod deployment;
 mod entities;
+mod fairness;
 mod inspection;
 mod listing;
 mod migration;
@@ -62,6 +63,8 @@ pub trait Entry {
     fn has_large_units(&self) -> bool;
     /// Whether the entry's feature level is at least `LEVEL_LEASES`, which changes the rules of spaces.
     fn has_leases(&self) -> bool;
+    /// Whether the entry's feature level is at least `LEVEL_UNIT_CHANGES`, which changes the rules of migrations and limits.
+    fn has_unit_changes(&self) -> bool;
     /// Whether work that adds data must be rejected or wait.
     fn is_memory_full(&self) -> bool;
     /// The entry's next random number.
@@ -195,6 +198,9 @@ impl Units {
         let unit = Arc::make_mut(self.registry.units.get_mut(name)?);
         if unit.versions.catalog.is_none() && entry.has_large_units() {
             unit.versions_mut().update_catalog();
+        }
+        if entry.has_unit_changes() {
+            unit.fairness.get_or_insert_default();
         }
         let mut current = UnitContext {
             entry,

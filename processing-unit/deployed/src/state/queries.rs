@@ -7,18 +7,20 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use grid_core::{Slot, SlowAnswer, Timestamp};
+use uuid::Uuid;
 
 use super::Units;
 use super::calls::{Handler, Task, scope};
+use super::fairness::{CallUsage, Demand};
 use super::listing::CapturedPage;
 use super::registry::{LogSource, Logs, Unit};
-use super::share::{SHARE_EXHAUSTED, Share};
+use super::share::Share;
 use super::summary::UnitSummary;
 use super::versions::unknown_unit;
 use crate::find::{Find, Found};
 use crate::interface::Kind;
 use crate::limits::ENTITY_PAGE_ITEMS_MAX;
-use crate::messages::{Answer, Call, Called, Deployment, Outcome, Query, Release};
+use crate::messages::{Answer, Call, Called, Deployment, Outcome, Query, Release, Throttled};
 use crate::names::Address;
 use crate::runtime::Inputs;
 use crate::status::{
@@ -31,19 +33,24 @@ const WAIT_MS_MAX: u64 = 10_000;
 
 /// A replica's own share and log lines for one unit's queries, which bypass the Raft log.
 #[derive(Debug, Default)]
-pub(super) struct LocalState(Mutex<(Share, Logs)>);
+pub(super) struct LocalState(Mutex<(Share, Logs, CallUsage)>);
 
 impl LocalState {
-    fn lock(&self) -> MutexGuard<'_, (Share, Logs)> {
+    fn lock(&self) -> MutexGuard<'_, (Share, Logs, CallUsage)> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn wait_ms(&self, now: Timestamp) -> u64 {
-        let share = &mut self.lock().0;
-        if share.wait_ms(now) > WAIT_MS_MAX {
-            *share = Share::default();
+    fn throttle(&self, demand: Demand) -> Option<(Throttled, u64)> {
+        let (share, _, usage) = &mut *self.lock();
+        if share.wait_ms(demand.now) > WAIT_MS_MAX {
+            (*share, *usage) = Default::default();
         }
-        share.wait_ms(now)
+        usage.throttle(*share, demand)
+    }
+
+    fn charge(&self, demand: Demand, fuel: u64) {
+        let (share, _, usage) = &mut *self.lock();
+        usage.spend(share, demand, (fuel, fuel), 0);
     }
 }
 
@@ -70,9 +77,15 @@ impl CapturedQuery {
             local,
         } = self;
         let now = inputs.now;
-        if let wait_ms @ 1.. = local.wait_ms(now) {
+        let demand = Demand {
+            caller: inputs.caller,
+            entity: to.key,
+            now,
+            fuel_per_ms,
+        };
+        if let Some((who, wait_ms)) = local.throttle(demand) {
             return Called {
-                outcome: Outcome::Busy(SHARE_EXHAUSTED.to_owned()),
+                outcome: who.outcome(),
                 fuel: 0,
                 wait_ms,
             };
@@ -90,8 +103,7 @@ impl CapturedQuery {
             fuel += run.fuel + run.effects.migration.fuel;
             run.outcome
         });
-        let (share, logs) = &mut *local.lock();
-        share.spend(now, fuel, fuel_per_ms, 0);
+        local.charge(demand, fuel);
         if let Outcome::Failed(failure) = &outcome {
             let name = &handler.release.interface.entities[handler.entity].items[handler.item].name;
             let source = LogSource {
@@ -100,12 +112,12 @@ impl CapturedQuery {
                 entity: &to,
                 handler: name,
             };
-            logs.push(source, true, &failure.message);
+            local.lock().1.push(source, true, &failure.message);
         }
         Called {
             outcome,
             fuel,
-            wait_ms: share.wait_ms(now),
+            wait_ms: local.throttle(demand).map_or(0, |(_, ms)| ms),
         }
     }
 }
@@ -249,14 +261,20 @@ impl Units {
             .get(&find.unit)
             .ok_or_else(|| unknown_unit(&find.unit))?;
         let local = self.local.get(&find.unit).cloned().unwrap_or_default();
-        if local.wait_ms(now) > 0 {
-            return Err(Outcome::Busy(SHARE_EXHAUSTED.to_owned()));
+        let demand = Demand {
+            caller: find.caller,
+            // All queries across entities count as one entity.
+            entity: Uuid::nil(),
+            now,
+            fuel_per_ms: unit.limits.call_share(),
+        };
+        if let Some((who, _)) = local.throttle(demand) {
+            return Err(who.outcome());
         }
         let page = CapturedPage::new(&unit.versions, &self.entities, find)?;
-        let fuel_per_ms = unit.limits.call_share();
         Ok(move || {
             let (found, fuel) = page.read(now);
-            local.lock().0.spend(now, fuel, fuel_per_ms, 0);
+            local.charge(demand, fuel);
             found
         })
     }
@@ -336,7 +354,7 @@ impl Units {
             largest_partition_bytes: 0,
             largest_entity_bytes: largest.as_ref().map_or(0, |(_, bytes)| *bytes),
             largest_entity: largest.map(|(name, _)| name),
-            limits: unit.limits,
+            limits: unit.effective_limits(),
             is_space: unit.awaits_space(),
             leased: 0,
         };

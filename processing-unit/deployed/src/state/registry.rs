@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::backlog::{Backlog, Received};
 use super::deployment::Coordination;
+use super::fairness::Fairness;
 use super::quotas::Quotas;
 use super::requests::Requests;
 use super::share::Share;
@@ -97,9 +98,21 @@ pub(super) struct Unit {
     pub(super) maintenance: Maintenance,
     #[serde(skip)]
     pub(super) requests: Requests,
+    /// `None` below `LEVEL_UNIT_CHANGES`.
+    #[serde(skip)]
+    pub(super) fairness: Option<Fairness>,
 }
 
 impl Unit {
+    /// The operator's limits, with the defaults that depend on the feature level.
+    pub(super) fn effective_limits(&self) -> Limits {
+        let has_module = self.versions.active().is_some() && self.versions.space().is_none();
+        match self.fairness.is_some() && has_module {
+            true => self.limits.with_large_unit_default(),
+            false => self.limits,
+        }
+    }
+
     pub(super) fn versions_mut(&mut self) -> &mut Versions {
         Arc::make_mut(&mut self.versions)
     }

@@ -17,7 +17,6 @@ const SWEEP_PERIOD_MS: u64 = 10;
 pub(super) const ROW_FUEL: u64 = 1_000;
 /// The cost of a background step apart from any handler that it runs.
 pub(super) const STEP_FUEL: u64 = 1_000;
-pub(super) const SHARE_EXHAUSTED: &str = "the unit has used up its share of the partition's time";
 
 /// The fuel that a task has used.
 #[derive(Clone, Copy, Default)]
@@ -38,7 +37,7 @@ impl Fuel {
 }
 
 /// A leaky bucket of fuel, stored as the time at which it is empty.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Share {
     paid_until_us: u64,
 }
@@ -56,6 +55,12 @@ impl Share {
 
     pub(super) const fn wait_ms(self, now: Timestamp) -> u64 {
         self.ready_at().millis_since(now)
+    }
+
+    /// Forgives the fuel that would cause a longer wait than this.
+    pub(super) fn cap_wait(&mut self, now: Timestamp, wait_ms: u64) {
+        let latest_us = (now.as_millis() + BURST_MS + wait_ms) * 1_000;
+        self.paid_until_us = self.paid_until_us.min(latest_us);
     }
 
     /// Whether more than half of the burst is used.

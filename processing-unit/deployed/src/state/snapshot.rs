@@ -3,6 +3,7 @@
 //! Format 2 appends the state that `LEVEL_FAULT_ISOLATION` has added. A slot without any keeps format 1, which older builds read.
 //! Format 3 likewise appends that of `LEVEL_LARGE_UNITS`: further fields of the units, the entities that format 1 cannot hold, and
 //! the remains of deleted entities. Format 4 appends the spaces of `LEVEL_SPACES`, and format 5 their state of `LEVEL_LEASES`.
+//! Format 6 appends the units' state of `LEVEL_UNIT_CHANGES`.
 //!
 //! A partition's *home* key selects the slot that stores its partition-wide state. *Remains* are the data of a deleted entity
 //! that is not freed yet.
@@ -15,6 +16,7 @@ use uuid::Uuid;
 use super::Units;
 use super::backlog::Backlog;
 use super::entities::SlotEntities;
+use super::fairness::Fairness;
 use super::quotas::Quotas;
 use super::registry::{Maintenance, Registry};
 use super::requests::Requests;
@@ -29,6 +31,7 @@ const FORMAT_BACKLOGS: u16 = 2;
 const FORMAT_LARGE_UNITS: u16 = 3;
 const FORMAT_SPACES: u16 = 4;
 const FORMAT_LEASES: u16 = 5;
+const FORMAT_UNIT_CHANGES: u16 = 6;
 
 /// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
 type BacklogSection = (
@@ -111,6 +114,10 @@ impl View {
             })
             .map(|(name, unit)| (name, &unit.backlog, &unit.quotas))
             .collect();
+        let fairness: Vec<_> = units
+            .clone()
+            .filter_map(|(name, unit)| Some((name, unit.fairness.as_ref()?)))
+            .collect();
         let extensions: Vec<_> = units
             .filter_map(|(name, unit)| {
                 Some((
@@ -132,6 +139,7 @@ impl View {
             extensions.len() + extended.len() + remains.len(),
             backlogs.len() + errors.len(),
         ) {
+            _ if !fairness.is_empty() => FORMAT_UNIT_CHANGES,
             _ if !leases.is_empty() => FORMAT_LEASES,
             _ if self.spaces.has(slot, registry.is_some()) => FORMAT_SPACES,
             (0, 0) => FORMAT_FIRST,
@@ -160,6 +168,9 @@ impl View {
         if format >= FORMAT_LEASES {
             codec::encode_into(&leases, out)?;
         }
+        if format >= FORMAT_UNIT_CHANGES {
+            codec::encode_into(&fairness, out)?;
+        }
         Ok(())
     }
 }
@@ -181,10 +192,10 @@ impl Units {
     /// If [`View::encode_slot`] has not written the bytes.
     pub fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let (found, rest) = codec::decode_prefix(bytes)?;
-        if !(FORMAT_FIRST..=FORMAT_LEASES).contains(&found) {
+        if !(FORMAT_FIRST..=FORMAT_UNIT_CHANGES).contains(&found) {
             return Err(CodecError::Version {
                 found,
-                supported: FORMAT_LEASES,
+                supported: FORMAT_UNIT_CHANGES,
             });
         }
         let (registry, mut rest): (Option<Registry>, _) = codec::decode_prefix(rest)?;
@@ -215,6 +226,14 @@ impl Units {
         }
         self.entities.restore(live, remains);
         let orphan = || CodecError::Decode("appended state has no unit or timer".to_owned());
+        if found >= FORMAT_UNIT_CHANGES {
+            let section: Vec<(String, Fairness)>;
+            (section, rest) = codec::decode_prefix(rest)?;
+            for (name, fairness) in section {
+                let unit = self.registry.units.get_mut(&name).ok_or_else(orphan)?;
+                Arc::make_mut(unit).fairness = Some(fairness);
+            }
+        }
         self.restore_added_fields(backlog_section, extensions)
             .ok_or_else(orphan)?;
         self.schedule();

@@ -38,6 +38,10 @@ impl Entry for FakeEntry {
         self.has_fault_isolation
     }
 
+    fn has_unit_changes(&self) -> bool {
+        self.has_large_units
+    }
+
     fn has_leases(&self) -> bool {
         self.has_large_units
     }

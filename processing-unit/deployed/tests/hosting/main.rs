@@ -6,6 +6,7 @@ mod background;
 mod compatibility;
 mod containment;
 mod deployment;
+mod fairness;
 mod grid;
 mod json;
 mod large;
