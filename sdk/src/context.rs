@@ -106,6 +106,35 @@ impl<'a> Context<'a> {
         caller.ok_or_else(|| Error::forbidden("log in first"))
     }
 
+    /// The claims of the caller's token that the operator passes on to this unit, as a struct with a field for each.
+    ///
+    /// # Errors
+    /// `forbidden` if a claim has another type, or is missing and not an `Option`. Only commands and queries have claims.
+    pub fn claims<T: DeserializeOwned>(&self) -> Result<T> {
+        #[cfg(target_family = "wasm")]
+        let bytes = crate::module::Grid::claims();
+        #[cfg(not(target_family = "wasm"))]
+        let bytes = self.call.host().claims();
+        codec::from_slice(&Lent::new(bytes)).map_err(|error| {
+Error::forbidden(format!(
+"the caller's claims do not fit ({error}): check the token, and the setting gateway.identity.unit_claims"
+))
+})
+    }
+
+    /// Ends a user's subscriptions to this entity before any later event, also one of this call. Their client subscribes again,
+    /// so the watch handler must reject them from now on. The grid rejects the call if `user` is not a UUID.
+    pub fn remove_subscriber(&mut self, user: &str) {
+        #[cfg(target_family = "wasm")]
+        {
+            // Selects this entity.
+            self.host();
+            crate::module::Grid::remove_subscriber(user);
+        }
+        #[cfg(not(target_family = "wasm"))]
+        self.host().remove_subscriber(user);
+    }
+
     /// Whether the caller has a role.
     #[must_use]
     pub fn has_role(&self, role: Role) -> bool {

@@ -63,6 +63,12 @@ pub(crate) trait Host {
     fn log(&self, text: &str);
     fn reply(&self, output: &[u8]);
 
+    // A module calls these two directly. The vtable would import them into every module, which older grids would refuse.
+    #[cfg(not(target_family = "wasm"))]
+    fn claims(&self) -> Vec<u8>;
+    #[cfg(not(target_family = "wasm"))]
+    fn remove_subscriber(&self, user: &str);
+
     fn new_id(&self) -> String {
         let mut bytes = self.random();
         bytes[6] = bytes[6] & 0x0f | 0x40;

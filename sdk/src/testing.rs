@@ -69,6 +69,7 @@ pub struct TestGrid {
     unit: &'static Unit,
     now: Time,
     caller: Option<String>,
+    claims: Option<Vec<u8>>,
     roles: Vec<&'static str>,
     store: Store,
     entity_bytes_max: u64,
@@ -90,6 +91,7 @@ impl TestGrid {
             unit,
             now: Time(1_893_456_000_000),
             caller: Some("tester".to_owned()),
+            claims: None,
             roles: vec![Role::Anyone.name(), Role::User.name()],
             store: Store::new(unit),
             entity_bytes_max: LARGE_ENTITY_BYTES_MAX,
@@ -105,6 +107,7 @@ impl TestGrid {
     /// Makes the following calls as this user.
     pub fn log_in(&mut self, user: &str, roles: &[Role]) -> &mut Self {
         self.caller = Some(user.to_owned());
+        self.claims = None;
         self.roles = [Role::Anyone, Role::User]
             .iter()
             .chain(roles)
@@ -119,6 +122,13 @@ impl TestGrid {
     /// Makes the following calls anonymously.
     pub fn log_out(&mut self) -> &mut Self {
         (self.caller, self.roles) = (None, vec![Role::Anyone.name()]);
+        self.claims = None;
+        self
+    }
+
+    /// Gives the caller these claims, as a struct or a JSON object, until the next login.
+    pub fn set_claims(&mut self, claims: impl Serialize) -> &mut Self {
+        self.claims = Some(encode(&claims));
         self
     }
 
@@ -360,6 +370,7 @@ impl TestGrid {
             sees_rows,
             now: self.now,
             caller: self.caller.clone().filter(|_| has_caller),
+            claims: self.claims.as_deref().filter(|_| has_caller),
             roles: if has_caller { &self.roles } else { &[] },
             seed: (self.calls << 32).into(),
             outputs: RefCell::default(),

@@ -44,6 +44,18 @@ fn invert(account: &mut Account, _: &mut Context, rate: f64) -> Result {
     Ok(())
 }
 
+#[derive(Serialize, Deserialize)]
+struct Claims {
+    is_staff: bool,
+}
+
+fn kick(_: &mut Account, context: &mut Context, user: String) -> Result<String> {
+    if context.claims::<Claims>()?.is_staff {
+        context.remove_subscriber(&user);
+    }
+    Ok(user)
+}
+
 unit! {
     name = "bank";
     entity account(Account) {
@@ -51,6 +63,7 @@ unit! {
         command close for User;
         command pay for User;
         command invert for User;
+        command kick for User;
         message credit(Amount);
         timer credit(Amount);
     }
@@ -101,4 +114,14 @@ fn floats_are_read_back_unchanged() -> Result {
 #[should_panic = "NaN or infinite"]
 fn a_number_that_json_cannot_hold_fails_the_call() {
     drop(TestGrid::new(&UNIT).command("account/ann", "invert", 0.0));
+}
+
+#[test]
+fn claims_last_until_the_next_login() {
+    let mut grid = TestGrid::new(&UNIT);
+    grid.set_claims(Claims { is_staff: true });
+    grid.command("account/a", "kick", "bob").expect("staff");
+    assert_eq!(grid.take_events()[0].data["user"], "bob");
+    let denied = grid.log_in("eve", &[]).command("account/a", "kick", "bob");
+    assert_eq!(denied.expect_err("no claims").code, "forbidden");
 }

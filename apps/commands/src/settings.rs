@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use app_providers::LimitSettings;
+use gateway::auth::unit_claims::UNIT_CLAIMS_KEY;
 use grid_config::{ConfigError, Settings};
 use serde::Deserialize;
 use serde_json::Value;
@@ -10,9 +11,9 @@ use serde_json::Value;
 /// The keys of [`AppSettings`]: whole sections, or dotted keys within the sections of [`Settings`].
 const KEYS: &[&str] = &["payments.limits"];
 
-/// Nested as in the file. Each struct inside needs these `serde` options too.
+/// Nested as in the file, beside the platform's key. Each struct inside needs `default` and `deny_unknown_fields`.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default)]
 pub(crate) struct AppSettings {
     pub(crate) payments: AppPaymentSettings,
 }
@@ -25,7 +26,8 @@ pub(crate) struct AppPaymentSettings {
 
 /// Use this instead of `grid_config::load`, which rejects [`KEYS`]. The JSON deserializes to [`AppSettings`].
 pub(crate) fn load(file: Option<&Path>) -> Result<(Settings, Value), ConfigError> {
+    let keys = [KEYS, &[UNIT_CLAIMS_KEY]].concat();
     // An error from the JSON could not name the file or the variable.
-    Settings::load_with::<AppSettings>(file, KEYS)?;
-    Settings::load_with(file, KEYS)
+    Settings::load_with::<AppSettings>(file, &keys)?;
+    Settings::load_with(file, &keys)
 }

@@ -9,6 +9,7 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use futures_util::future::{LocalBoxFuture, err, ok};
 use gateway::WebFiles;
+use gateway::auth::unit_claims::{UNIT_CLAIMS_KEY, UnitClaimSettings};
 use gateway::calls::CallTable;
 use grid_config::{ConfigError, Settings};
 use processing_unit::NoApps;
@@ -62,7 +63,10 @@ impl Build {
 
     /// Accepts the applications' settings even for a grid without them, whose nodes report that they have no effect.
     pub(crate) fn load_settings(self, file: Option<&Path>) -> Result<(Settings, Value), Failure> {
-        let loaded = self.apps.load_settings(file);
+        let loaded = self.apps.load_settings(file).and_then(|loaded| {
+            UnitClaimSettings::read(&loaded.1)?;
+            Ok(loaded)
+        });
         loaded.map_err(|error| Failure::Usage(error.to_string()))
     }
 
@@ -98,9 +102,9 @@ pub trait CliApplication: Debug + Send + Sync {
         Box::pin(ok("cannot be undone".to_owned()))
     }
 
-    /// The checked configuration. The JSON has the applications' own keys that are set: see [`Settings::load_with`].
+    /// The checked configuration. The JSON has [`UNIT_CLAIMS_KEY`] and the applications' own keys, if set: see [`Settings::load_with`].
     fn load_settings(&self, file: Option<&Path>) -> Result<(Settings, Value), ConfigError> {
-        Ok((grid_config::load(file)?, Value::Null))
+        Settings::load_with(file, &[UNIT_CLAIMS_KEY])
     }
 
     /// Adds subcommands, and options to the platform's subcommands.

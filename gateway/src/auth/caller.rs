@@ -7,7 +7,7 @@ use processing_unit::{Actor, UserId};
 use uuid::Uuid;
 
 use super::roles::{Role, Roles};
-use super::unit_roles::UnitRoles;
+use super::token_texts::TextId;
 
 /// Header that names the caller.
 const USER_HEADER: &str = "x-user-id";
@@ -22,7 +22,8 @@ pub struct Caller {
     /// Role `manager` or `admin`.
     pub is_manager: bool,
     pub roles: Roles,
-    pub unit_roles: UnitRoles,
+    pub unit_roles: TextId,
+    pub unit_claims: TextId,
     pub is_anonymous: bool,
     /// When the token was issued, in seconds since the Unix epoch.
     pub issued_at_s: u64,
@@ -98,7 +99,8 @@ impl Caller {
             user,
             is_manager: roles.has(Role::MANAGER) || roles.has(Role::ADMIN),
             roles,
-            unit_roles: UnitRoles::default(),
+            unit_roles: TextId::default(),
+            unit_claims: TextId::default(),
             is_anonymous: false,
             issued_at_s,
             expires_at_s,

@@ -28,6 +28,7 @@ use super::tokens::confidential_client::{ConfidentialClient, Grant, ProviderToke
 use super::tokens::issuers::{SessionTokens, TokenIssuers};
 use super::tokens::jwks::KeysError;
 use super::tokens::verifier::{TokenError, Verifier};
+use super::unit_claims::{UnitClaimSettings, UnitClaims};
 use super::unit_roles::UnitRoleSets;
 use super::ws_tickets::{IssuedTicket, WsTickets};
 use super::{loopback, origin};
@@ -49,6 +50,7 @@ pub struct Identity {
     pub second_factor: Policy,
     app_roles: &'static [Role],
     pub(crate) unit_roles: UnitRoleSets,
+    pub(crate) unit_claims: UnitClaims,
     tickets: WsTickets,
     revocations: RevocationList,
     login: Login,
@@ -69,6 +71,7 @@ impl Identity {
     pub(crate) fn new(
         mode: &Mode,
         gateway: &GatewaySettings,
+        unit_claims: UnitClaimSettings,
         (issuers, app_roles): (TokenIssuers, &'static [Role]),
         is_loopback: bool,
         grid: &Grid,
@@ -103,6 +106,7 @@ impl Identity {
             sessions: issuers.sessions,
             app_roles,
             unit_roles: UnitRoleSets::default(),
+            unit_claims: UnitClaims::new(unit_claims),
             tickets: WsTickets::new(settings.ticket_life_s),
             revocations: RevocationList::new(grid, settings),
             login,
@@ -327,7 +331,11 @@ impl Identity {
     ) -> Result<Caller, Failure> {
         let verified = match &self.verifier {
             _ if let Some(issuer) = self.session_issuer(token) => issuer.verify(token, address),
-            Some(verifier) => verifier.verify(token, now_s(), &self.unit_roles).await,
+            Some(verifier) => {
+                verifier
+                    .verify(token, now_s(), &self.unit_roles, &self.unit_claims)
+                    .await
+            }
             None => {
                 let text = "this gateway runs in mode `trusted`, which has no tokens";
                 return Err(Failure::bad_request(text));

@@ -32,7 +32,9 @@ mod revocation;
 pub mod roles;
 pub mod second_factor;
 pub(crate) mod sessions;
+pub mod token_texts;
 pub mod tokens;
+pub mod unit_claims;
 pub mod unit_roles;
 mod ws_tickets;
 

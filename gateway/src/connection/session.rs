@@ -409,8 +409,9 @@ impl Session {
     /// Applies a refreshed token.
     fn apply_renewal(&mut self, caller: Caller) {
         let sets = &self.shared.identity.unit_roles;
-        let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles
-            || !sets.includes(caller.unit_roles, self.caller.unit_roles);
+        let may_lose_access = caller.roles.and(self.caller.roles) != caller.roles
+            || !sets.includes(caller.unit_roles, self.caller.unit_roles)
+            || caller.unit_claims != self.caller.unit_claims;
         // A connection's limits are chosen when it opens.
         let has_other_limits =
             caller.roles.has(Role::SERVICE) != self.caller.roles.has(Role::SERVICE);
@@ -424,7 +425,8 @@ impl Session {
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);
         } else if has_other_limits
-            || (has_lost_roles && (self.outlet.has_restricted_topics() || self.waiting_takes() > 0))
+            || (may_lose_access
+                && (self.outlet.has_restricted_topics() || self.waiting_takes() > 0))
         {
             self.outlet.end(EndReason::Resync);
         }

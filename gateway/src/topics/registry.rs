@@ -320,7 +320,7 @@ impl Registry {
         self.advance(batch.index());
     }
 
-    /// A write or a new version may change whom a watch handler admits.
+    /// A write or a new version may change whom a watch handler admits. A removal takes effect before the next event is routed.
     fn note_unit_change(&mut self, change: &units::Change, cursor: Cursor) {
         let topic = |key| Topic::Declared(units::TOPIC, key);
         let affected = match change {
@@ -332,7 +332,15 @@ impl Registry {
             }
             units::Change::Activated(_) => UNIT_TOPICS,
             units::Change::Stored(row) => topic(row.of.key)..=topic(row.of.key),
-            units::Change::Event(_) | units::Change::Deployed(_) | units::Change::Space(_) => {
+            units::Change::Event(event) => {
+                if let Some(user) = event.removed_subscriber()
+                    && let Some(stream) = self.streams.get_mut(&topic(event.of.key))
+                {
+                    stream.subscribers.disconnect_user(UserId(user));
+                }
+                return;
+            }
+            units::Change::Deployed(_) | units::Change::Space(_) => {
                 return;
             }
         };

@@ -25,6 +25,7 @@ use super::units::run_watch;
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::observe::ResumedFrom;
+use crate::protocol::code::ErrorCode;
 use crate::protocol::message::{self, SubscribedHead};
 use crate::protocol::pace::{Pace, updates_per_s};
 use crate::protocol::topic::Topic;
@@ -127,6 +128,11 @@ impl Hub {
         let head = self.head(subscriber, topic, Pace::Immediate);
         let missed = |last_seen| self.missed((topic, None), last_seen, registered, subscriber);
         let mut messages = match self.resume(head, start, missed).await? {
+            // A handler may have removed the subscriber meanwhile, and the replay may reach beyond that.
+            Resumed::Replayed(_) if subscriber.outlet.ended().is_some() => {
+                let text = "the connection is closing: subscribe again on a new one";
+                return Err(Failure::new(ErrorCode::Unavailable, text));
+            }
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,
         };

@@ -107,6 +107,16 @@ impl Subscribers {
         }
     }
 
+    /// Like [`Self::disconnect_unless`] for one user, without visiting the others.
+    pub(super) fn disconnect_user(&mut self, user: UserId) {
+        for group in &mut self.groups {
+            for (_, outlet) in group.outlets.extract_if(connections_of(user), |_, _| true) {
+                outlet.end(EndReason::Resync);
+                group.audience = None;
+            }
+        }
+    }
+
     /// All subscribers of a pace.
     pub fn at(&mut self, pace: Pace) -> Audience {
         let Group { outlets, audience } = &mut self.groups[pace.index()];

@@ -21,13 +21,15 @@ use crate::units::query;
 /// The subscribers of an unchanged entity are checked this often, because a right may also end with time.
 const CHECK_PERIOD: Duration = Duration::from_secs(20);
 
+/// A subscriber's user ID (`None` if anonymous), platform roles, roles that the unit defines, and claims.
+type Watcher = (Option<Uuid>, Roles, Vec<String>, String);
+
 /// The admitted subscribers of one entity.
 #[derive(Debug)]
 pub(super) struct Watchers {
     /// The first subscriber's call. The others differ only in their callers.
     call: units::Call,
-    /// Each subscriber's user ID (`None` if anonymous), platform roles, and roles that the unit defines.
-    pub(super) callers: BTreeMap<SubscriberKey, (Option<Uuid>, Roles, Vec<String>)>,
+    pub(super) callers: BTreeMap<SubscriberKey, Watcher>,
     /// All subscribers were authorised on a state that includes this position.
     checked: Cursor,
     checked_at: Instant,
@@ -50,8 +52,15 @@ impl Watchers {
     }
 
     pub(super) fn add(&mut self, key: SubscriberKey, call: &units::Call, admitted: Cursor) {
-        self.callers
-            .insert(key, (call.caller, call.roles, call.own_roles.clone()));
+        self.callers.insert(
+            key,
+            (
+                call.caller,
+                call.roles,
+                call.own_roles.clone(),
+                call.claims.clone(),
+            ),
+        );
         self.checked = self.checked.min(admitted);
     }
 
@@ -65,17 +74,19 @@ impl Watchers {
         for (key, caller) in &self.callers {
             by_caller.entry(caller.clone()).or_default().insert(*key);
         }
-        let checks = by_caller
-            .into_iter()
-            .map(|((caller, roles, own_roles), subscribers)| Check {
-                call: units::Call {
-                    caller,
-                    roles,
-                    own_roles,
-                    ..self.call.clone()
-                },
-                subscribers,
-            });
+        let checks =
+            by_caller
+                .into_iter()
+                .map(|((caller, roles, own_roles, claims), subscribers)| Check {
+                    call: units::Call {
+                        caller,
+                        roles,
+                        own_roles,
+                        claims,
+                        ..self.call.clone()
+                    },
+                    subscribers,
+                });
         Some(checks.collect())
     }
 }

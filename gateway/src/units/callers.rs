@@ -1,11 +1,11 @@
-//! Converts a caller into the user ID and roles that a deployed unit's handlers see, and charges the caller's quotas in that unit.
+//! Converts a caller into the user ID, roles and claims that a deployed unit's handlers see, and charges the caller's quotas in that unit.
 
 use std::time::Duration;
 
 use grid_core::PartitionId;
-use processing_unit::LEVEL_LARGE_UNITS;
 use processing_unit::units::limits::OWN_ROLES_MAX;
 use processing_unit::units::{self, Limits, Roles};
+use processing_unit::{LEVEL_LARGE_UNITS, LEVEL_UNIT_CHANGES};
 use uuid::Uuid;
 
 use super::catalog::CachedUnit;
@@ -54,6 +54,19 @@ pub(crate) fn identity(
     }
     let roles = SdkRole::ALL.into_iter().filter(is_granted).collect();
     Ok((Some(caller.user.0), roles, own_roles))
+}
+
+/// See [`units::Call::claims`].
+pub(super) fn claims(shared: &Shared, caller: &Caller, unit: &str) -> Result<String, Failure> {
+    let claims = shared
+        .identity
+        .unit_claims
+        .for_unit(caller.unit_claims, unit)?;
+    // Below that level, no module that reads claims can be deployed.
+    if !claims.is_empty() && shared.grid.client.feature_level() < LEVEL_UNIT_CHANGES {
+        return Ok(String::new());
+    }
+    Ok(claims)
 }
 
 /// Fills in a space's default quotas.

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::callers::{charge, identity, refresh_quotas};
+use super::callers::{charge, claims, identity, refresh_quotas};
 use super::catalog::{CachedUnit, query_latest};
 use super::find;
 use super::input::{fingerprint, unknown_fields};
@@ -118,6 +118,7 @@ pub(crate) fn subscription(
     to: Address,
     caller: &Caller,
 ) -> Result<Box<units::Call>, Failure> {
+    let claims = claims(shared, caller, &to.unit)?;
     let (caller, roles, own_roles) = identity(shared, caller, &to.unit)?;
     Ok(Box::new(units::Call {
         to: shared.units.with_group_key(to),
@@ -126,6 +127,7 @@ pub(crate) fn subscription(
         caller,
         roles,
         own_roles,
+        claims,
     }))
 }
 
@@ -200,6 +202,7 @@ async fn admit(
     let text = sent.input.as_deref().map_or("{}", RawValue::get);
     let input = Json::parse(text.as_bytes(), PAYLOAD_BYTES_MAX)
         .map_err(|reason| Failure::bad_request(format!("the input {reason}")))?;
+    let claims = claims(shared, caller, &to.unit)?;
     let (caller, roles, own_roles) = identity(shared, caller, &to.unit)?;
     let mut call = units::Call {
         to,
@@ -208,6 +211,7 @@ async fn admit(
         caller,
         roles,
         own_roles,
+        claims,
     };
     let admitted = if let Some(unit) = shared.units.cached(&call.to.unit)
         && let Ok(admitted) = AdmittedCall::new(unit, kind, &call, &input)

@@ -37,6 +37,7 @@ pub mod spaces;
 mod state;
 mod status;
 mod store;
+mod subscribers;
 mod validation;
 
 pub use find::{Find, Found, FoundRow};

@@ -143,6 +143,9 @@ pub struct Call {
     /// The unit's own roles that the caller has, without the unit's name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub own_roles: Vec<String>,
+    /// The token's claims that the operator passes on, as a JSON object; empty if there are none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub claims: String,
 }
 
 /// An operator's request to change a unit's active version.

@@ -11,7 +11,8 @@ use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
 use crate::feature_level::{
-    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_SPACES, LEVEL_UNITS,
+    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_SPACES, LEVEL_UNIT_CHANGES,
+    LEVEL_UNITS,
 };
 use crate::ids::UserId;
 use crate::webhook::Webhook;
@@ -57,6 +58,7 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self {
+            Self::Call(call) if !call.claims.is_empty() => LEVEL_UNIT_CHANGES,
             Self::Space(command) if command.needs_leases() => LEVEL_LEASES,
             Self::Space(_) => LEVEL_SPACES,
             _ if self.needs_spaces() => LEVEL_SPACES,
@@ -96,6 +98,9 @@ impl message::ChangeEvent for Change {
             Self::Activated(_) => FeedKey::Every,
             // A write may end a subscriber's right to watch its entity.
             Self::Stored(row) => FeedKey::One(row.of.key),
+            Self::Event(event) if event.removed_subscriber().is_some() => {
+                FeedKey::One(event.of.key)
+            }
             Self::Space(change) => FeedKey::One(change.feed),
             _ => self.kind().audience.feed_key(),
         }

@@ -22,6 +22,16 @@ fn unavailable(feature: &str) -> ! {
     )
 }
 
+impl Grid {
+    pub(crate) fn claims() -> Vec<u8> {
+        unavailable("claims")
+    }
+
+    pub(crate) fn remove_subscriber(_: &str) {
+        unavailable("removals of subscribers")
+    }
+}
+
 #[rustfmt::skip]
 impl Host for Grid {
     common_methods!();

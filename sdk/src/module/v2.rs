@@ -7,7 +7,7 @@ use crate::host::{Host, Outgoing};
 use crate::types::Time;
 
 imports! { "spacegrid_v2";
-    new_id() -> i32;
+    new_id() -> i32; claims() -> i32; remove_subscriber(user);
     get(collection, key) -> i32; put(collection, key, value); delete(collection, key); count(collection) -> u64;
     scan(collection, lower, upper; flags: u32, limit: u32) -> i32;
     scan_index(index, equal, lower, upper, after; flags: u32, limit: u32) -> i32;
@@ -29,6 +29,16 @@ fn range<T: Default>(lower: Bound<T>, upper: Bound<T>, reverse: bool) -> (T, T, 
         upper.0,
         lower.1 | upper.1 << 2 | u32::from(reverse) << 4,
     )
+}
+
+impl Grid {
+    pub(crate) fn claims() -> Vec<u8> {
+        fetch(import::claims()).unwrap_or_default()
+    }
+
+    pub(crate) fn remove_subscriber(user: &str) {
+        import!(remove_subscriber(user));
+    }
 }
 
 impl Host for Grid {

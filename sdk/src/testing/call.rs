@@ -69,6 +69,7 @@ pub(super) struct Call<'a> {
     pub(super) sees_rows: bool,
     pub(super) now: Time,
     pub(super) caller: Option<String>,
+    pub(super) claims: Option<&'a [u8]>,
     pub(super) roles: &'a [&'static str],
     pub(super) seed: Cell<u64>,
     pub(super) outputs: RefCell<Outputs>,
@@ -268,6 +269,21 @@ impl Host for Call<'_> {
 
     fn caller(&self) -> Option<String> {
         self.caller.clone()
+    }
+
+    fn claims(&self) -> Vec<u8> {
+        self.claims.unwrap_or(b"{}").to_vec()
+    }
+
+    fn remove_subscriber(&self, user: &str) {
+        self.check_no_migration("removal of a subscriber");
+        let event = Emitted {
+            entity: self.entity(),
+            name: "grid.subscriber_removed".to_owned(),
+            data: json!({"user": user}),
+        };
+        let mut outputs = self.outputs.borrow_mut();
+        push(&mut outputs.events, event, CALL_EVENTS_MAX, "events");
     }
 
     fn has_role(&self, role: &str) -> bool {

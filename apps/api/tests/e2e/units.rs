@@ -358,3 +358,92 @@ async fn an_allowed_page_reads_responses_and_errors_within_its_units_quota() {
     .await;
     grid.stop().await;
 }
+
+/// The unit `club`. Its handlers return their claims. `kick` removes the second person, and then emits an event.
+fn club() -> Vec<u8> {
+    let items = json!([
+        {"kind": "command", "name": "kick", "roles": ["user"]},
+        {"kind": "watch", "name": "get", "roles": ["user"]},
+        {"kind": "event", "name": "said"},
+    ]);
+    let entity =
+        json!({"name": "room", "state_version": 1, "state": {"type": "object"}, "items": items});
+    let manifest = json!({"name": "club", "interface": 2, "entities": [entity]}).to_string();
+    let module = format!(
+        r#"(module (import "spacegrid_v2" "reply" (func $reply (param i32 i32)))
+            (import "spacegrid_v2" "claims" (func $claims (result i32)))
+            (import "spacegrid_v2" "read" (func $read (param i32)))
+            (import "spacegrid_v2" "remove_subscriber" (func $remove (param i32 i32)))
+            (import "spacegrid_v2" "emit" (func $emit (param i32 i32 i32 i32)))
+            (memory (export "memory") 1) (data (i32.const 0) "said{}") (data (i32.const 40) {manifest:?})
+            (func (export "spacegrid_describe") (call $reply (i32.const 40) (i32.const {})))
+            (func (export "spacegrid_call") (param i32 i32) (local $length i32)
+                (local.set $length (call $claims))
+                (call $read (i32.const 4096))
+                (call $reply (i32.const 4096) (local.get $length))
+                (br_if 0 (local.get 1))
+                (call $remove (i32.const 4) (i32.const 36))
+                (call $emit (i32.const 0) (i32.const 4) (i32.const 4096) (local.get $length))))"#,
+        person(2),
+        manifest.len()
+    );
+    wat::parse_str(module).expect("valid")
+}
+
+#[test]
+fn only_a_module_that_uses_a_new_import_needs_a_finished_upgrade() {
+    let import = |file: &[u8]| {
+        let (release, _) = processing_unit::units::module::prepare(file).expect("valid");
+        release.program.unit_changes_import()
+    };
+    assert_eq!(import(&club()), Some("claims"));
+    assert_eq!(import(COUNTER), None);
+}
+
+#[tokio::test]
+async fn handlers_get_the_listed_claims_and_a_removed_subscriber_gets_no_later_event() {
+    let provider = Provider::start(&[RSA]).await;
+    let grid = provider.grid(|_| ()).await;
+    deploy(&grid, &club(), "").await;
+    let token = |user: u128, team: &str| {
+        let mut all = claims(person(user), &[]);
+        all["team"] = json!(team);
+        all["salary"] = json!(7);
+        RSA.sign(&all)
+    };
+    let join = async |user: u128| {
+        let login = bearer(&token(user, "red"));
+        let headers = [("authorization", login.as_str())];
+        let mut client = grid.try_connect("", &headers).await.expect("a connection");
+        let subscribe = json!({"type": "subscribe", "topic": "unit", "entity": "club/room/a"});
+        assert_eq!(
+            client.request(subscribe).await["data"],
+            json!({"team": "red"})
+        );
+        client
+    };
+    let mut host = Box::pin(join(1)).await;
+    let removed = [Box::pin(join(2)).await, Box::pin(join(2)).await];
+    let refresh = |team: &str| json!({"type": "authenticate", "token": token(1, team)});
+    host.data(refresh("red")).await;
+    let kick = json!({"type": "unit_command", "data": {"entity": "club/room/a", "name": "kick"}});
+    assert_eq!(admitted(&mut host, kick).await, json!({"team": "red"}));
+    assert_eq!(host.expect_type("unit_event").await["data"]["name"], "said");
+    for mut client in removed {
+        loop {
+            let message = client.expect().await;
+            assert_ne!(message["type"], "unit_event");
+            if message["type"] == "goodbye" {
+                assert_eq!(message["data"]["reason"], "resync");
+                break;
+            }
+        }
+    }
+    host.send_text(&refresh("blue").to_string()).await;
+    assert_eq!(
+        host.expect_type("goodbye").await["data"]["reason"],
+        "resync"
+    );
+    drop(host);
+    grid.stop().await;
+}

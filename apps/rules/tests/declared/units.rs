@@ -73,6 +73,7 @@ fn call(garage: &str, name: &str, input: &Value) -> units::Command {
         caller: Some(Uuid::from_u128(1)),
         roles: Role::ALL.into_iter().collect(),
         own_roles: Vec::new(),
+        claims: String::new(),
     })
 }
 

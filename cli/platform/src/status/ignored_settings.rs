@@ -5,6 +5,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use gateway::auth::unit_claims::UNIT_CLAIMS_KEY;
 use grid::jobs::JobSpec;
 use grid::{ClusterMap, NodeClient};
 use grid_config::{IdentityMode, Settings};
@@ -170,6 +171,7 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
     let app_keys = changed_keys(circumstances.app_settings, &Value::Null);
     let mut of_apps = vec!["payments.", "mail.server_url", "video.", "gateway.passes."];
     of_apps.extend(app_keys.iter().map(String::as_str));
+    of_apps.retain(|key| !key.starts_with(UNIT_CLAIMS_KEY));
     // Key prefixes, whether they are unused, the reason, and the alternative to removing the setting.
     let rules: [(&[&str], bool, &str, &str); 7] = [
         (
@@ -201,6 +203,7 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
                 "gateway.metrics_token_file",
                 "gateway.identity.issuer",
                 "gateway.identity.second_factor_roles",
+                UNIT_CLAIMS_KEY,
             ],
             effective.gateway.identity.mode == IdentityMode::Trusted,
             "in mode `trusted` the gateway checks no such token",

@@ -154,6 +154,14 @@ pub(super) async fn start(
             "owners' rights need a finished upgrade: upgrade every node, then run `grid upgrade finish`",
         ));
     }
+    if let Action::Deploy(release) = &action
+        && shared.grid.client.feature_level() < processing_unit::LEVEL_UNIT_CHANGES
+        && let Some(import) = release.program.unit_changes_import()
+    {
+        return Err(refused(format!(
+            "the module uses `{import}`, which needs a finished upgrade: upgrade every node, then run `grid upgrade finish`"
+        )));
+    }
     let digest = match &action {
         Action::Deploy(release) => release.digest.clone(),
         Action::Limit(limits) => format!("{limits:?}"),

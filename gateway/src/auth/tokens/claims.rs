@@ -61,6 +61,15 @@ impl Claims {
         }))
     }
 
+    /// The issuer, the subject, or a claim that has no field here.
+    pub(crate) fn get(&self, name: &str) -> Option<Value> {
+        match name {
+            "iss" => Some(self.iss.as_str().into()),
+            "sub" => Some(self.sub.as_str().into()),
+            _ => self.others.get(name).cloned(),
+        }
+    }
+
     /// The claims that have no field here.
     pub(crate) fn others(&self) -> &BTreeMap<String, Value> {
         &self.others

@@ -66,8 +66,8 @@ impl VerifiedTokens {
     }
 
     pub(super) fn insert(&self, hash: TokenHash, token: Verified) {
-        // If the table of unit roles was full, the token is not cached, so that a retry can store its roles.
-        if token.caller.unit_roles.is_stored() {
+        // If a table was full, the token is not cached, so that a retry can store its roles and claims.
+        if token.caller.unit_roles.is_stored() && token.caller.unit_claims.is_stored() {
             self.0.insert(hash, Arc::new(token));
         }
     }

@@ -24,6 +24,7 @@ use super::verified::{TokenHash, Verified, VerifiedTokens};
 use crate::auth::caller::Caller;
 use crate::auth::profile_claims::{ProfileClaims, ProfileClaimsCache};
 use crate::auth::roles::{Role, Roles};
+use crate::auth::unit_claims::UnitClaims;
 use crate::auth::unit_roles::UnitRoleSets;
 use crate::failure::{Detail, Failure};
 use crate::protocol::code::ErrorCode;
@@ -302,6 +303,7 @@ impl Verifier {
         token: &str,
         now_s: u64,
         unit_role_sets: &UnitRoleSets,
+        unit_claims: &UnitClaims,
     ) -> Result<Caller, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
@@ -317,7 +319,7 @@ impl Verifier {
         }
         // Boxed, so that the rarely needed key fetch does not enlarge every request's future.
         let (caller, profile) =
-            Box::pin(self.verify_uncached(token, now_s, unit_role_sets)).await?;
+            Box::pin(self.verify_uncached(token, now_s, unit_role_sets, unit_claims)).await?;
         let verified = Verified {
             caller,
             profile,
@@ -333,6 +335,7 @@ impl Verifier {
         token: &str,
         now_s: u64,
         unit_role_sets: &UnitRoleSets,
+        unit_claims: &UnitClaims,
     ) -> Result<(Caller, Option<ProfileClaims>), TokenError> {
         let header = decode_header(token).map_err(|error| match error.kind() {
             // The parser rejects unknown algorithms such as `none`.
@@ -387,6 +390,7 @@ impl Verifier {
         let mut caller = caller(&claims, rules, self.app_roles);
         caller.has_second_factor = claims.has_method(&provider.second_factor_amr);
         caller.unit_roles = unit_roles(&claims, rules);
+        caller.unit_claims = unit_claims.store(|name| claims.get(name), (now_s, claims.exp));
         if claims.has_unreadable_roles(&rules.roles_claim) {
             provider.warn_of_unreadable_roles(&caller, now_s);
         }

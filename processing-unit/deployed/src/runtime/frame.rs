@@ -56,6 +56,8 @@ pub(crate) struct Inputs {
     pub(crate) caller: Option<Uuid>,
     pub(crate) roles: Roles,
     pub(crate) own_roles: Vec<String>,
+    /// A JSON object, or empty.
+    pub(crate) claims: String,
     /// A message's sender, as `type/id`.
     pub(crate) sender: Option<String>,
     pub(crate) now: Timestamp,

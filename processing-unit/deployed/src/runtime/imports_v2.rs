@@ -171,6 +171,18 @@ fn input(frame: &Frame, buffers: &mut Buffers) -> Result<i32, Stop> {
     })
 }
 
+fn claims(frame: &Frame, buffers: &mut Buffers) -> Result<i32, Stop> {
+    let text = match frame.inputs().claims.as_str() {
+        "" => "{}",
+        text => text,
+    };
+    buffers.respond(|result| {
+        result
+            .json(text)
+            .map_err(|reason| failure(Cause::Interface, format!("a claim {reason}")))
+    })
+}
+
 fn put(
     frame: &mut Frame,
     buffers: &mut Buffers,
@@ -238,6 +250,7 @@ pub(super) fn define(linker: &mut Linker<Host>) -> Result<(), Error> {
         PLAIN fail(message a) => frame.fail(message);
         LOOKUP count(collection a) => frame.count(collection);
         LOOKUP select(entity a, id b) => frame.select(entity, id);
+        EFFECT remove_subscriber(user a) => frame.remove_subscriber(user);
         EFFECT delete_entity() => frame.delete_entity();
         EFFECT cancel_timer(name a, key b) => frame.cancel_timer(name, key);
     }
@@ -245,6 +258,7 @@ pub(super) fn define(linker: &mut Linker<Host>) -> Result<(), Error> {
         PLAIN input() => input(frame, buffers);
         PLAIN entity_id() => buffers.respond_bytes(Some(frame.id().as_bytes()));
         PLAIN caller() => buffers.respond_id(frame.inputs().caller);
+        PLAIN claims() => claims(frame, buffers);
         PLAIN sender() => buffers.respond_bytes(frame.inputs().sender.as_deref().map(str::as_bytes));
         LOOKUP random() => buffers.respond_bytes(Some(&frame.random_bytes()?));
         LOOKUP new_id() => {

@@ -25,6 +25,8 @@ use crate::module::rewrite::{
 };
 use crate::outcome::{Cause, Failure, Outcome};
 
+/// The imports that builds below `LEVEL_UNIT_CHANGES` lack.
+const UNIT_CHANGES_IMPORTS: &[&str] = &["claims", "remove_subscriber"];
 /// The host's own work for a call.
 const CALL_FUEL: u64 = 3_000;
 /// The fuel of `spacegrid_init`.
@@ -116,6 +118,14 @@ impl Program {
     #[must_use]
     pub const fn size(&self) -> usize {
         self.bytes.len()
+    }
+
+    /// An import of the module that needs `LEVEL_UNIT_CHANGES`, if it has one.
+    #[must_use]
+    pub fn unit_changes_import(&self) -> Option<&'static str> {
+        let module = &self.compiled().ok()?.module;
+        let mut names = UNIT_CHANGES_IMPORTS.iter().copied();
+        names.find(|name| module.imports().any(|import| import.name() == *name))
     }
 
     /// Compiles the module now, so that its first call need not.

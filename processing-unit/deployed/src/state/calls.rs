@@ -146,6 +146,7 @@ impl Units {
             caller: call.caller,
             roles: call.roles,
             own_roles: call.own_roles,
+            claims: call.claims,
             ..Inputs::default()
         };
         let (to, name) = (&call.to, call.name.as_str());

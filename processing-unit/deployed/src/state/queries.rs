@@ -291,6 +291,7 @@ impl Units {
             caller: call.caller,
             roles: call.roles,
             own_roles: call.own_roles.clone(),
+            claims: call.claims.clone(),
             now,
             ..Inputs::default()
         };

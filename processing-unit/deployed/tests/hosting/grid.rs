@@ -357,6 +357,7 @@ impl Grid {
             caller: Some(USER),
             roles: self.roles,
             own_roles: Vec::new(),
+            claims: String::new(),
         }
     }
 

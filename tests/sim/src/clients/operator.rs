@@ -67,6 +67,7 @@ pub(super) fn call(user: UserId, to: &Address, name: &str, input: &Value) -> (Uu
         caller: Some(user.0),
         roles: [Role::Anyone, role].into_iter().collect(),
         own_roles: Vec::new(),
+        claims: String::new(),
     });
     (to.key, domain_command(Actor::new(user, false), call.into()))
 }

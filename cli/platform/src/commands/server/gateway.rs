@@ -14,6 +14,7 @@ use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use data_pump::pump::StatsReporter;
+use gateway::auth::unit_claims::UnitClaimSettings;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{ConnectError, ConnectOptions, GridConnection, KeyOperation, RoutingClient};
 use grid_config::{IdentityMode, KeyRing, Settings, is_gateway_url};
@@ -165,6 +166,7 @@ async fn run_until_end(
                 client: connection.client(),
             },
             settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
+            unit_claims: UnitClaimSettings::read(&app_settings)?,
             ticket_key,
             mode,
         })?;

@@ -12,6 +12,7 @@ use cli_shared::membership;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::pump::spool_files;
+use gateway::auth::unit_claims::UnitClaimSettings;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{GridClient, GridNode, KeyOperation, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, KeyRing, PumpSettings, Settings};
@@ -131,7 +132,7 @@ async fn run_until_end(
             build,
             &*extension,
             &args,
-            &settings,
+            (&settings, &app_settings),
             topology,
             ticket_key.clone(),
             mode,
@@ -209,7 +210,7 @@ async fn start_gateway(
     build: Build,
     extension: &dyn ServerExtension,
     args: &NodeArgs,
-    settings: &Settings,
+    (settings, app_settings): (&Settings, &Value),
     topology: Topology,
     ticket_key: KeyRing,
     mode: Mode,
@@ -221,6 +222,7 @@ async fn start_gateway(
         tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
         topology,
         settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
+        unit_claims: UnitClaimSettings::read(app_settings)?,
         ticket_key,
         mode,
     })?;

@@ -4,15 +4,17 @@
 //! the module has chosen with `select`.
 
 use grid_core::Timestamp;
+use uuid::Uuid;
 
 use super::{Argument, Frame, Stop, checked_key, interface_error, limit_error, no_entity, text};
-use crate::interface::{Item, Kind};
+use crate::interface::{Audience, Item, Kind};
 use crate::json::Json;
 use crate::limits::{
     CALL_EVENTS_MAX, CALL_SENDS_MAX, KEY_BYTES_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX,
 };
 use crate::names::{Address, truncate};
 use crate::requests::{Outgoing, Route, Target};
+use crate::subscribers::SUBSCRIBER_REMOVED;
 
 /// The end of the year 9999. Later timers are set to this time, so that sums of times cannot overflow.
 const TIME_MS_MAX: u64 = 253_402_300_799_999;
@@ -63,6 +65,25 @@ impl Frame {
         let item = self.declared(None, Kind::Event, name)?;
         let data = data.checked("an event", PAYLOAD_BYTES_MAX)?;
         let event = (self.selected, item.name.clone(), item.audience, data);
+        self.effects.events.push(event);
+        Ok(())
+    }
+
+    pub(crate) fn remove_subscriber(&mut self, user: &[u8]) -> Result<(), Stop> {
+        if self.release_for_effects().is_none() {
+            return Err(interface_error(
+                "a query or a migration cannot remove a subscriber",
+            ));
+        }
+        check_count(self.effects.events.len(), CALL_EVENTS_MAX, "events")?;
+        // The ID usually comes from the input, so a wrong one is no fault of the unit.
+        let user = Uuid::try_parse_ascii(user).map_err(|_| Stop::Rejected {
+            code: "bad_request".to_owned(),
+            message: "name the subscriber to remove by their user ID, which is a UUID".to_owned(),
+        })?;
+        let data = Json::object(&[("user", Json::text(&user.to_string()))]);
+        let name = SUBSCRIBER_REMOVED.to_owned();
+        let event = (self.selected, name, Audience::Private, data);
         self.effects.events.push(event);
         Ok(())
     }
