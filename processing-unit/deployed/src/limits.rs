@@ -83,6 +83,10 @@ pub const LEASE_MS_MAX: u64 = 24 * 3_600_000;
 pub const CALL_EVENTS_MAX: usize = 256;
 /// The number of messages that one call may send. The same limit applies separately to its webhooks and to its requests.
 pub const CALL_SENDS_MAX: usize = 64;
+/// The part of a call's output that its pages of rows share.
+pub const CALL_PAGES_BYTES_MAX: usize = 60 << 10;
+/// A page may reach this size in any case, since a handler may read pages that it does not return.
+pub const CALL_PAGE_BYTES_MIN: usize = 2 << 10;
 /// The log lines of one call. Further lines are dropped.
 pub const CALL_LOGS_MAX: usize = 16;
 /// A log line or an error message. Longer ones are cut.

@@ -12,6 +12,7 @@ use grid_core::Timestamp;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
+use super::pages::PageBudget;
 use crate::interface::{Audience, Kind, Role, Roles};
 use crate::json::Json;
 use crate::limits::{
@@ -63,6 +64,8 @@ pub(crate) struct Inputs {
     pub(crate) now: Timestamp,
     /// A number from the log entry's entropy, which also yields login codes. The module sees only hashes of it.
     pub(crate) entropy: u128,
+    /// Whether pages end by bytes and fuel in a logged call, as they do from `LEVEL_UNIT_CHANGES` on. In queries they always do.
+    pub(crate) has_page_budget: bool,
 }
 
 #[derive(Default)]
@@ -85,6 +88,7 @@ pub(crate) struct Frame {
     random_counter: u64,
     /// The bytes that the import `read` copies next.
     pending: Option<Pending>,
+    pub(super) page: PageBudget,
     pub(super) effects: Effects,
     pub(super) stopped: Option<Stop>,
 }

@@ -29,6 +29,8 @@ pub(super) struct Buffers {
     written: Vec<Range<usize>>,
     /// The part of the current import's price that was unknown at its start.
     pub(super) fuel: u64,
+    /// The call's remaining fuel at the start of the current import.
+    pub(super) fuel_left: u64,
 }
 
 impl Buffers {
@@ -82,6 +84,7 @@ pub(super) fn run_import<T>(
     if left >= 0 {
         let (memory, Host { frame, buffers, .. }) = memory.data_and_store_mut(&mut *caller);
         let frame = frame.as_mut().ok_or_else(stopped)?;
+        buffers.fuel_left = left.cast_unsigned();
         match work(frame, buffers, memory) {
             Ok(value) => output = Some(value),
             Err(outcome) => frame.stopped = Some(outcome),

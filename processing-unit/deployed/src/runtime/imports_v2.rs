@@ -31,6 +31,8 @@ const HAS_BOUND: u32 = 1;
 const IS_EXCLUDED: u32 = 2;
 const UPPER_SHIFT: u32 = 2;
 const IS_REVERSE: u32 = 16;
+const STARTS_PAGE: u32 = 32;
+const CONTINUES_PAGE: u32 = 64;
 
 /// The returned length if there is no result.
 const ABSENT: i32 = -1;
@@ -183,6 +185,16 @@ fn claims(frame: &Frame, buffers: &mut Buffers) -> Result<i32, Stop> {
     })
 }
 
+fn budget_batch(frame: &mut Frame, flags: u32, fuel_left: u64) {
+    let applies =
+        frame.inputs().has_page_budget || matches!(frame.kind(), Some(Kind::Query | Kind::Watch));
+    match flags & (STARTS_PAGE | CONTINUES_PAGE) {
+        STARTS_PAGE if applies => frame.page.start_page(fuel_left),
+        CONTINUES_PAGE if applies => frame.page.continue_page(fuel_left),
+        _ => frame.page.end_batch(),
+    }
+}
+
 fn put(
     frame: &mut Frame,
     buffers: &mut Buffers,
@@ -277,10 +289,12 @@ pub(super) fn define(linker: &mut Linker<Host>) -> Result<(), Error> {
         EFFECT delete(collection a, key b) => frame.delete(buffers.full_key(collection, key));
         EFFECT scan(collection a, lower b, upper c; flags: u32, limit: u32) => {
             let (lower, upper) = (bound(lower, flags), bound(upper, flags >> UPPER_SHIFT));
+            budget_batch(frame, flags, buffers.fuel_left);
             buffers.respond_batch(&frame.scan(collection, lower, upper, flags & IS_REVERSE != 0, limit)?)
         };
         EFFECT scan_index(index a, equal b, lower c, upper d, after e; flags: u32, limit: u32) => {
             let range = buffers.range([equal, lower, upper, after], flags, limit)?;
+            budget_batch(frame, flags, buffers.fuel_left);
             buffers.respond_batch(&frame.scan_index(index, &range)?)
         };
         EFFECT emit(name a, data b) => frame.emit(name, buffers.decode_to_store("an event", data, PAYLOAD_BYTES_MAX)?);

@@ -5,6 +5,7 @@ mod host;
 mod imports_v1;
 mod imports_v2;
 mod memory_image;
+mod pages;
 mod program;
 mod slices;
 

@@ -207,6 +207,7 @@ impl UnitContext<'_> {
                 let inputs = Inputs {
                     now: at,
                     entropy: self.entry.next_random(),
+                    has_page_budget: self.entry.has_unit_changes(),
                     ..std::mem::take(&mut task.inputs)
                 };
                 let scope = scope(&self.unit.versions, self.entities, task.to);

@@ -172,8 +172,10 @@ impl Frame {
         (reverse, limit): (bool, u32),
     ) -> Result<Batch, Stop> {
         self.check_row_access()?;
-        self.metered_read(|frame, fuel, cost| {
+        let mut page = self.page;
+        let batch = self.metered_read(|frame, fuel, cost| {
             let draft = frame.draft()?;
+            let mut has_more = false;
             let (mut batch, mut bytes, mut last) = (Batch::default(), 0, None::<CellRef<'_>>);
             for cell in draft.cells(range, reverse) {
                 let Some(cell) = cell else {
@@ -182,13 +184,9 @@ impl Frame {
                 };
                 if batch.rows.len() >= BATCH_ROWS_MAX.min(limit as usize)
                     || bytes >= BATCH_BYTES_MAX
+                    || page.is_exhausted(cost.fuel < CALL_FUEL_MAX)
                 {
-                    batch.next = match index {
-                        Some(index) => {
-                            last.map(|entry| cursor(&entry.key()[index.prefix().len()..]))
-                        }
-                        None => batch.rows.last().map(|row| row.row_key().to_owned()),
-                    };
+                    has_more = true;
                     break;
                 }
                 let row = match index {
@@ -201,12 +199,30 @@ impl Frame {
                 let value = frame.migrated_value(draft, row, cost)?;
                 let key = row.key.split_once('/').map_or("", |(_, key)| key);
                 *fuel += SCAN_FUEL + index.map_or(0, |_| LOOKUP_FUEL);
+                if !page.admit(key, value.as_str()) {
+                    // The row was copied, but is not in the result, whose bytes are charged.
+                    *fuel += GET_FUEL_PER_KIB * (value.as_str().len() >> 10) as u64;
+                    has_more = true;
+                    break;
+                }
                 bytes += key.len() + value.as_str().len();
                 batch.rows.push(StoredRow(key.to_owned(), value));
                 last = Some(cell);
             }
+            if has_more {
+                batch.next = match index {
+                    Some(index) => last.map(|entry| cursor(&entry.key()[index.prefix().len()..])),
+                    None => batch.rows.last().map(|row| row.row_key().to_owned()),
+                };
+                // An empty batch with a cursor tells the module that its page is full.
+                if limit > 0 {
+                    batch.next.get_or_insert_default();
+                }
+            }
             Ok(batch)
-        })
+        });
+        self.page = page;
+        batch
     }
 
     pub(crate) fn scan(
