@@ -21,6 +21,8 @@ pub(crate) struct Call<'a> {
     /// The first error from the update of a member.
     pub(crate) rejection: OnceCell<Error>,
     pub(crate) is_late: Cell<bool>,
+    /// The size of the call's pages so far, where the host does not count it.
+    pub(crate) pages_bytes: Cell<usize>,
 }
 
 impl<'a> Call<'a> {
@@ -31,6 +33,7 @@ impl<'a> Call<'a> {
             opened: Cell::new(0),
             rejection: OnceCell::new(),
             is_late: Cell::new(false),
+            pages_bytes: Cell::new(0),
         }
     }
 

@@ -15,6 +15,22 @@ pub(crate) struct Outgoing<'a> {
     pub(crate) timeout_ms: u64,
 }
 
+/// How much one batch of a scan may read.
+#[derive(Clone, Copy)]
+#[cfg_attr(feature = "interface-1", allow(dead_code, reason = "no batches"))]
+pub(crate) struct Limit {
+    pub(crate) rows: u32,
+    /// [`STARTS_PAGE`], [`CONTINUES_PAGE`], or 0 outside a page. Older grids ignore it.
+    #[cfg_attr(
+        not(target_family = "wasm"),
+        allow(dead_code, reason = "tests have no fuel")
+    )]
+    pub(crate) page_flag: u32,
+}
+
+pub(crate) const STARTS_PAGE: u32 = 32;
+pub(crate) const CONTINUES_PAGE: u32 = 64;
+
 /// One method for each import of the module interface. Values have the form of [`crate::codec`]. The state is stored under an
 /// empty collection name and an empty key.
 pub(crate) trait Host {
@@ -36,7 +52,7 @@ pub(crate) trait Host {
         lower: Bound<&str>,
         upper: Bound<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8>;
     /// Returns the same, with a cursor as `next`. `equal` is a JSON array.
     #[expect(clippy::too_many_arguments, reason = "mirrors the import")]
@@ -48,7 +64,7 @@ pub(crate) trait Host {
         upper: Bound<&[u8]>,
         after: Option<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8>;
     /// Later calls apply to this member of the group.
     fn select(&self, entity: &str, id: &str);

@@ -15,5 +15,6 @@ pub(crate) const INDEX_FIELD_BYTES_MAX: usize = 256;
 pub(crate) const CALL_EVENTS_MAX: usize = 256;
 pub(crate) const CALL_SENDS_MAX: usize = 64;
 pub(crate) const CHAIN_MAX: u32 = 4_096;
+pub(crate) const LONG_CHAIN_TASKS_MAX: u32 = 16_384;
 pub(crate) const TIMEOUT_MS_MAX: u64 = 3_600_000;
 pub(crate) const CALL_MEMBERS_MAX: usize = 128;

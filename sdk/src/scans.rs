@@ -7,8 +7,9 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::codec::IS_BINARY;
 use crate::context::{Context, encode, from_stored, lend};
-use crate::host::Host;
+use crate::host::{CONTINUES_PAGE, Host, Limit, STARTS_PAGE};
 use crate::types::Row;
 
 /// The rows of one fetch. Interface 1 reads them one by one, so reading ahead would only waste fuel.
@@ -17,6 +18,16 @@ const BATCH_ROWS_MAX: usize = if cfg!(feature = "interface-1") {
 } else {
     128
 };
+
+/// The bytes that a call's pages share, as in the grid. Interface 1 parses JSON, and has the fuel for fewer.
+const PAGES_BYTES_MAX: usize = if cfg!(feature = "interface-1") {
+    24 << 10
+} else {
+    60 << 10
+};
+const PAGE_BYTES_MIN: usize = 2 << 10;
+/// The punctuation around the row in `[[row],"next"]`, less the comma between two rows of a page.
+const BATCH_OVERHEAD_BYTES: usize = 6;
 
 /// A number with leading zeros, so that such keys sort as their numbers do. It equals `format!("{number:0width$}")`, for a
 /// fraction of the fuel.
@@ -170,7 +181,7 @@ trait Range {
         name: &str,
         after: Option<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8>;
 }
 
@@ -205,7 +216,7 @@ impl Range for Keys {
         name: &str,
         after: Option<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8> {
         if let Some(last) = after {
             self.narrow(reverse, Excluded, last);
@@ -223,7 +234,7 @@ impl Range for Fields {
         name: &str,
         after: Option<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8> {
         let [lower, upper] =
             [&self.lower, &self.upper].map(|bound| bound.as_ref().map(Vec::as_slice));
@@ -274,25 +285,62 @@ impl<'a, R: DeserializeOwned, By: Range> Scan<'a, R, By> {
     }
 
     /// Up to `limit` rows; 0 counts as 1. `after` is the `next` of the previous page of the same scan.
+    ///
+    /// The page ends early if more rows would leave too little of the call's output size or fuel. Only `next` shows the scan's end.
     #[must_use]
     pub fn page(mut self, after: Option<&str>, limit: usize) -> Page<R> {
         self.cursor = after.map(str::to_owned);
-        (self.batch_rows, self.wanted) = (BATCH_ROWS_MAX, limit.max(1));
+        // Under interface 2 the grid ends the page. Otherwise the rows arrive as JSON, and are measured here one by one.
+        let batch_rows = if IS_BINARY { BATCH_ROWS_MAX } else { 1 };
+        let earlier_bytes = self.context.call.pages_bytes.get();
+        let bytes_max = (PAGES_BYTES_MAX.saturating_sub(earlier_bytes) * 2 / 3).max(PAGE_BYTES_MIN);
+        let (mut items, mut bytes, limit) = (Vec::new(), 0, limit.max(1));
+        while items.len() < limit {
+            let flag = if items.is_empty() {
+                STARTS_PAGE
+            } else {
+                CONTINUES_PAGE
+            };
+            let batch = self.read_batch(batch_rows.min(limit - items.len()), flag);
+            let (mut rows, next): (Vec<(String, R)>, Option<String>) =
+                from_stored(self.name, "*", &batch);
+            if rows.is_empty() && next.is_some() {
+                break;
+            }
+            if !IS_BINARY {
+                bytes += batch
+                    .len()
+                    .saturating_sub(BATCH_OVERHEAD_BYTES + next.as_ref().map_or(0, String::len));
+                if bytes > bytes_max && !items.is_empty() {
+                    break;
+                }
+                self.context.call.pages_bytes.set(earlier_bytes + bytes);
+            }
+            items.append(&mut rows);
+            self.cursor = next;
+            if self.cursor.is_none() {
+                break;
+            }
+        }
         Page {
-            items: self.by_ref().collect(),
+            items,
             next: self.cursor,
         }
     }
 
-    fn fetch(&mut self) {
-        let limit = self.batch_rows.min(self.wanted) as u32;
-        let bytes = self.range.fetch(
+    fn read_batch(&mut self, rows: usize, page_flag: u32) -> Vec<u8> {
+        let rows = rows as u32;
+        self.range.fetch(
             self.context.host(),
             self.name,
             self.cursor.as_deref(),
             self.is_reversed,
-            limit,
-        );
+            Limit { rows, page_flag },
+        )
+    }
+
+    fn fetch(&mut self) {
+        let bytes = self.read_batch(self.batch_rows.min(self.wanted), 0);
         let (rows, next): (Vec<_>, Option<_>) = from_stored(self.name, "*", &bytes);
         self.wanted = next.as_ref().map_or(0, |_| self.wanted - rows.len());
         self.batch_rows = (2 * self.batch_rows).min(BATCH_ROWS_MAX);

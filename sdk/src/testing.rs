@@ -23,7 +23,8 @@ use crate::context::{encode, from_stored};
 use crate::declare::{Item, Unit};
 use crate::error::{Error, Result};
 use crate::limits::{
-    CHAIN_MAX, ENTITY_BYTES_MAX, LARGE_ENTITY_BYTES_MAX, NAME_BYTES_MAX, PAYLOAD_BYTES_MAX,
+    CHAIN_MAX, ENTITY_BYTES_MAX, LARGE_ENTITY_BYTES_MAX, LONG_CHAIN_TASKS_MAX, NAME_BYTES_MAX,
+    PAYLOAD_BYTES_MAX,
 };
 use crate::types::{Role, Time};
 use call::{Call, Outputs, Task, check_id, check_json, parse};
@@ -432,7 +433,8 @@ impl TestGrid {
             .iter()
             .take_while(|(at, ..)| *at <= self.now)
             .count();
-        for _ in 0..=(due + self.messages.len()) * CHAIN_MAX as usize {
+        let tasks_max = CHAIN_MAX + LONG_CHAIN_TASKS_MAX;
+        for _ in 0..=(due + self.messages.len()) * tasks_max as usize {
             let Some((timer, task)) = self.next_task() else {
                 return;
             };
@@ -452,6 +454,6 @@ impl TestGrid {
                 }
             }
         }
-        panic!("more than {CHAIN_MAX} timers and messages ran without a pause: they form a loop");
+        panic!("more than {tasks_max} timers and messages ran without a pause: they form a loop");
     }
 }

@@ -136,6 +136,27 @@ fn scans_keep_their_bounds_over_batches_and_pages() -> Result {
 }
 
 #[test]
+fn pages_of_long_rows_end_early_and_skip_nothing() -> Result {
+    run(&mut TestGrid::new(&UNIT), |_, context| {
+        for number in 0..12 {
+            DRAFTS.put(
+                context,
+                &format!("{number:02}"),
+                &offer(&"x".repeat(4_000), 1),
+            );
+        }
+        let first = DRAFTS.scan(context).reverse().page(None, 50);
+        let second = DRAFTS
+            .scan(context)
+            .reverse()
+            .page(first.next.as_deref(), 50);
+        assert_eq!((first.items.len(), second.next), (10, None));
+        assert_eq!(keys(second.items), "01 00");
+        Ok(())
+    })
+}
+
+#[test]
 fn an_index_sorts_times_by_instant_and_follows_writes() -> Result {
     run(&mut TestGrid::new(&UNIT), |_, context| {
         for (key, time) in [

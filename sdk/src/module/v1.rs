@@ -4,7 +4,7 @@ use std::ops::{Bound, RangeBounds as _};
 
 use super::{Grid, fetch, fetch_text};
 use crate::context::encode;
-use crate::host::{Host, Outgoing};
+use crate::host::{Host, Limit, Outgoing};
 use crate::types::Time;
 
 imports! { "spacegrid_v1"; get(key) -> i32; next_key(key) -> i32; put(key, value); delete(key); }
@@ -44,12 +44,12 @@ impl Host for Grid {
     fn request(&self, _: &str, _: &str, _: &Outgoing<'_>) { unavailable("requests") }
     fn call_service(&self, _: &str, _: &str, _: &Outgoing<'_>) { unavailable("services") }
 
-    fn scan_index(&self, _: &str, _: &[u8], _: Bound<&[u8]>, _: Bound<&[u8]>, _: Option<&str>, _: bool, _: u32) -> Vec<u8> {
+    fn scan_index(&self, _: &str, _: &[u8], _: Bound<&[u8]>, _: Bound<&[u8]>, _: Option<&str>, _: bool, _: Limit) -> Vec<u8> {
         unavailable("indexes")
     }
 
     /// Returns one row at a time.
-    fn scan(&self, collection: &str, lower: Bound<&str>, upper: Bound<&str>, reverse: bool, _: u32) -> Vec<u8> {
+    fn scan(&self, collection: &str, lower: Bound<&str>, upper: Bound<&str>, reverse: bool, _: Limit) -> Vec<u8> {
         if reverse {
             unavailable("reverse scans");
         }

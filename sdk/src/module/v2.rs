@@ -3,7 +3,7 @@
 use std::ops::Bound;
 
 use super::{Grid, fetch, fetch_text};
-use crate::host::{Host, Outgoing};
+use crate::host::{Host, Limit, Outgoing};
 use crate::types::Time;
 
 imports! { "spacegrid_v2";
@@ -71,9 +71,10 @@ impl Host for Grid {
         lower: Bound<&str>,
         upper: Bound<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8> {
         let (lower, upper, flags) = range(lower, upper, reverse);
+        let (flags, limit) = (flags | limit.page_flag, limit.rows);
         fetch(import!(scan(collection, lower, upper; flags, limit))).unwrap_or_default()
     }
 
@@ -85,9 +86,10 @@ impl Host for Grid {
         upper: Bound<&[u8]>,
         after: Option<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8> {
         let (lower, upper, flags) = range(lower, upper, reverse);
+        let (flags, limit) = (flags | limit.page_flag, limit.rows);
         let after = after.unwrap_or_default();
         fetch(import!(scan_index(index, equal, lower, upper, after; flags, limit)))
             .unwrap_or_default()

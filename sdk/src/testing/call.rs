@@ -15,7 +15,7 @@ use super::store::{Store, split, text};
 use crate::context::from_stored;
 use crate::declare::{EntityType, Item, Unit};
 use crate::error::Error;
-use crate::host::{Host, Outgoing};
+use crate::host::{Host, Limit, Outgoing};
 use crate::limits::{
     CALL_EVENTS_MAX, CALL_MEMBERS_MAX, CALL_SENDS_MAX, ID_BYTES_MAX, JSON_DEPTH_MAX, KEY_BYTES_MAX,
     PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, TIMEOUT_MS_MAX, VALUE_BYTES_MAX,
@@ -352,7 +352,7 @@ impl Host for Call<'_> {
         lower: Bound<&str>,
         upper: Bound<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8> {
         let store = self.store.borrow();
         let range = or_fail(narrow(Vec::new(), 0, [lower, upper], |key| Ok(key.into())));
@@ -361,7 +361,7 @@ impl Host for Call<'_> {
             range,
             None,
             reverse,
-            limit as usize,
+            limit.rows as usize,
         ));
         let last = found.next.and(found.entries.last());
         batch(
@@ -378,21 +378,22 @@ impl Host for Call<'_> {
         upper: Bound<&[u8]>,
         after: Option<&str>,
         reverse: bool,
-        limit: u32,
+        limit: Limit,
     ) -> Vec<u8> {
         self.check_declared("index", name);
         let (store, entity) = (self.store.borrow(), self.entity());
         let index = store.index(split(&entity).0, name).expect("declared");
         let range = index.range(text(equal), "", lower.map(text), upper.map(text));
         let entries = store.entries(&entity, name);
-        let found =
-            match range.and_then(|range| page(entries, range, after, reverse, limit as usize)) {
-                Ok(found) => found,
-                Err(reason) => {
-                    self.outputs.borrow_mut().rejection = Some(Error::bad_request(reason));
-                    return batch(std::iter::empty(), None);
-                }
-            };
+        let found = match range
+            .and_then(|range| page(entries, range, after, reverse, limit.rows as usize))
+        {
+            Ok(found) => found,
+            Err(reason) => {
+                self.outputs.borrow_mut().rejection = Some(Error::bad_request(reason));
+                return batch(std::iter::empty(), None);
+            }
+        };
         let rows = store.rows(&entity, index.item.collection.unwrap_or(""));
         batch(
             found
