@@ -21,6 +21,7 @@
 
 pub mod compatibility;
 mod find;
+mod findings;
 mod interface;
 mod json;
 pub mod limits;
@@ -41,11 +42,12 @@ mod subscribers;
 mod validation;
 
 pub use find::{Find, Found, FoundRow};
+pub use findings::Impact;
 pub use interface::{Audience, EntityType, Interface, Item, Kind, OWNER, Role, Roles, is_owner};
 pub use json::Json;
 pub use limits::Limits;
 pub use messages::*;
 pub use names::{Address, check_name, group_of, home_keys, webhook_receiver};
 pub use runtime::Program;
-pub use state::{Entry, Units, View};
+pub use state::{Affected, AffectedValue, Entry, Rehearsal, RehearsalReport, Units, View};
 pub use status::*;

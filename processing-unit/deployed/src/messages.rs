@@ -20,7 +20,8 @@ pub use crate::release::Release;
 use crate::requests::{RequestHeader, Response};
 use crate::spaces::{self, Code, Done, EntryChange};
 use crate::status::{
-    Description, EntityDetails, EntitySummary, FailedTask, LogLine, TaskId, UnitStatus,
+    CopyCursor, CopyPage, Description, EntityDetails, EntitySummary, FailedTask, LogLine, TaskId,
+    UnitStatus,
 };
 
 /// The reason of a reply for which [`Reply::is_memory_full`] holds.
@@ -311,6 +312,12 @@ pub enum Query {
     Rows { after: (Uuid, String) },
     /// Reads entries of a space.
     Space(spaces::Query),
+    /// A page of a unit's stored data in the partition, for a dry run.
+    Copy {
+        home: Uuid,
+        unit: String,
+        from: Option<CopyCursor>,
+    },
 }
 
 impl Query {
@@ -324,6 +331,7 @@ impl Query {
             | Self::Logs { home, .. }
             | Self::Entities { home, .. }
             | Self::Failed { home, .. }
+            | Self::Copy { home, .. }
             | Self::Find { home, .. } => *home,
             Self::Entity { key } | Self::EntityPage { key, .. } => *key,
             Self::Rows { after } => after.0,
@@ -346,6 +354,7 @@ pub enum Answer {
     Find(Result<Found, Outcome>),
     Rows(Vec<Row>),
     Space(spaces::Answer),
+    Copy(Result<CopyPage, String>),
 }
 
 /// A cross-partition message about a unit.

@@ -348,3 +348,16 @@ pub struct FailedTask {
     /// `None` if it failed at an earlier feature level.
     pub failed_at: Option<Timestamp>,
 }
+
+/// The keys of the entity and the cell at which a [`CopyPage`] begins.
+pub type CopyCursor = (Uuid, Vec<u8>);
+
+/// A page of a unit's stored data in one partition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyPage {
+    /// In an internal format, which only a dry run reads.
+    #[serde(with = "serde_bytes")]
+    pub data: Vec<u8>,
+    /// `None` in the last page.
+    pub next: Option<CopyCursor>,
+}

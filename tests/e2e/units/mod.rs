@@ -3,6 +3,7 @@
 mod builds;
 mod calls;
 mod clients;
+mod dry_run;
 pub(crate) mod export;
 mod no_apps;
 pub(crate) mod repairs;

@@ -23,6 +23,7 @@ use serde_json::json;
 
 use super::{description, has_large_units, reject_if_space, require_deployed, statuses};
 use crate::acts::Author;
+use crate::admin::guard::mark_dry_run;
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -190,6 +191,7 @@ type Urls = BTreeMap<String, String>;
 
 #[derive(Default)]
 struct DeployOptions {
+    is_dry_run: bool,
     force: bool,
     allow: Vec<Class>,
     webhooks: Urls,
@@ -203,6 +205,9 @@ fn deploy_options(uri: &Uri) -> Result<DeployOptions, Failure> {
             ("force", None) if matches!(&*value, "true" | "false") => {
                 options.force = value == "true"
             }
+            ("dry_run", None) if matches!(&*value, "true" | "false") => {
+                options.is_dry_run = value == "true"
+            }
             ("allow", None) => options.allow.push(parse_break_class(&value)?),
             ("webhook", Some((name, url))) => {
                 check_url(Kind::Webhook, name, url)?;
@@ -214,7 +219,7 @@ fn deploy_options(uri: &Uri) -> Result<DeployOptions, Failure> {
             }
             _ => {
                 return Err(Failure::bad_request(
-                    "the options are force=true, allow=CLASS, webhook=NAME=URL and service=NAME=URL",
+                    "the options are force=true, dry_run=true, allow=CLASS, webhook=NAME=URL and service=NAME=URL",
                 ));
             }
         }
@@ -319,6 +324,13 @@ pub(crate) async fn deploy(
         changed: true,
         forced: Vec::new(),
     };
+    if options.is_dry_run {
+        if pending.is_some() {
+            return Err(refused("another change of the unit is under way: wait for it").into());
+        }
+        let waivers = (options.force, options.allow.as_slice());
+        return Box::pin(plan(&shared, &started, active.as_ref(), manifest, waivers)).await;
+    }
     match (pending, &active) {
         (Some(pending), _) if pending.digest.as_ref() == Some(&release.digest) => {
             return ok(&ChangeResponse {
@@ -355,6 +367,34 @@ pub(crate) async fn deploy(
         .record(&shared.grid, act, &started.unit, work)
         .await?;
     ok(&started)
+}
+
+/// Answers a dry run. Breaking changes do not end it, since the operator wants to learn which values they affect.
+async fn plan(
+    shared: &Shared,
+    change: &ChangeResponse,
+    active: Option<&VersionInfo>,
+    manifest: Manifest,
+    (force, allow): (bool, &[Class]),
+) -> HttpResult {
+    let mut breaks = Vec::new();
+    if let Some(active) = active {
+        breaks = find_breaks(active, manifest, deployment_breaks).await?;
+        check_module_limit(shared, &change.unit).await?;
+    }
+    let (forced, refusal) = match check_breaks(breaks, force, allow) {
+        Ok(forced) => (forced, None),
+        Err(failure) => (Vec::new(), Some(failure.message)),
+    };
+    let response = ok(&json!({
+        "unit": change.unit,
+        "epoch": change.epoch,
+        "changed": false,
+        "forced": forced,
+        "refusal": refusal,
+        "partitions": shared.units.home_keys.len(),
+    }))?;
+    Ok(mark_dry_run(response, true))
 }
 
 /// A partition keeps old modules while entities need their migrations.

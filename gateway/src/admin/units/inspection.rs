@@ -9,9 +9,14 @@ use std::time::Instant;
 
 use axum::extract::Path;
 use axum::http::Uri;
-use processing_unit::LEVEL_FAULT_ISOLATION;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use grid_core::codec;
 use processing_unit::units::limits::{ENTITY_PAGE_ITEMS_MAX, PAGE_ITEMS_MAX};
-use processing_unit::units::{Address, Answer, EntityDetails, FailedTask, Page, Query, TaskId};
+use processing_unit::units::{
+    Address, Answer, CopyCursor, EntityDetails, FailedTask, Page, Query, TaskId,
+};
+use processing_unit::{LEVEL_FAULT_ISOLATION, LEVEL_UNIT_CHANGES};
 use uuid::Uuid;
 
 use super::{has_large_units, query_all, require_deployed};
@@ -110,6 +115,36 @@ pub(super) async fn entities(
     }
     found.sort_by_key(|entity| entity.key);
     ok(&page(found, unreachable, |last| last.key.to_string()))
+}
+
+/// A page of one partition's data, for a dry run.
+pub(super) async fn copy(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
+    if shared.grid.client.feature_level() < LEVEL_UNIT_CHANGES {
+        let advice = "a dry run needs a newer feature level: upgrade every node, then run `grid upgrade finish`";
+        return Err(Failure::refused(DEPLOYMENT_REFUSED, advice.to_owned()).into());
+    }
+    let [partition, after] = parameters(&uri, ["partition", "after"])?;
+    let partition = partition.map_or(Some(0), |text| text.parse::<usize>().ok());
+    let home = partition.and_then(|number| shared.units.home_keys.get(number).copied());
+    let home =
+        home.ok_or_else(|| Failure::bad_request("`partition` takes a partition's number"))?;
+    let decode = |text: String| -> Option<CopyCursor> {
+        codec::decode(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()
+    };
+    let from = after
+        .map(|text| decode(text).ok_or_else(bad_cursor))
+        .transpose()?;
+    let Answer::Copy(page) = query_latest(&shared.grid, Query::Copy { home, unit, from }).await?
+    else {
+        return Err(Failure::unexpected("a page of a unit's data was expected").into());
+    };
+    let page = page.map_err(Failure::not_found)?;
+    let next = page.next.as_ref().map(codec::encode).transpose();
+    let next = next.map_err(|_| Failure::unexpected("a cursor could not be encoded"))?;
+    ok(&serde_json::json!({
+        "data": URL_SAFE_NO_PAD.encode(page.data),
+        "next": next.map(|cursor| URL_SAFE_NO_PAD.encode(cursor)),
+    }))
 }
 
 /// The first page of an entity.

@@ -40,6 +40,7 @@ pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
         .read("/units/{unit}/limits", limits::show)
         .change("/units/{unit}/limits", limits::set)
         .export("/units/{unit}/logs", logs)
+        .export("/units/{unit}/copy", inspection::copy)
         .export("/units/{unit}/entities", inspection::entities)
         .export("/units/{unit}/entity", inspection::entity)
         .export("/units/{unit}/failed", inspection::failed)

@@ -18,6 +18,7 @@ mod background;
 mod backlog;
 mod calls;
 mod commit;
+mod copy;
 mod delivery;
 mod deployment;
 mod entities;
@@ -29,6 +30,7 @@ mod queries;
 mod quotas;
 mod records;
 mod registry;
+mod rehearsal;
 mod repairs;
 mod requests;
 mod share;
@@ -51,6 +53,7 @@ use crate::spaces::Spaces;
 use entities::Entities;
 use queries::LocalState;
 use registry::{Registry, Unit};
+pub use rehearsal::{Affected, AffectedValue, Rehearsal, RehearsalReport};
 pub use snapshot::View;
 
 /// The log entry that is being applied: its time and entropy, and the sink for effects.

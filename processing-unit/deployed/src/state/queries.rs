@@ -229,12 +229,16 @@ impl Units {
                 Answer::Find(self.capture_page(find, *now).and_then(|read| read()))
             }
             Query::Space(query) => Answer::Space(self.query_space(query)),
+            Query::Copy { unit, from, .. } => Answer::Copy(
+                self.capture_copy(unit, from.as_ref())
+                    .and_then(|read| read()),
+            ),
             Query::Rows { after } => Answer::Rows(self.rows_after(after)),
             Query::Failed { unit, first, .. } => Answer::Failed(self.list_failed(unit, first)),
         }
     }
 
-    /// For a query that may run a module: captures its entities, so that it can run on another thread.
+    /// For a query that may run a module or copies much data: captures its entities, so that it can run on another thread.
     #[must_use]
     pub fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
         match query {
@@ -245,6 +249,10 @@ impl Units {
             Query::Find { find, now, .. } => {
                 let read = self.capture_page(find, *now).ok()?;
                 Some(Box::new(move || Answer::Find(read())))
+            }
+            Query::Copy { unit, from, .. } => {
+                let read = self.capture_copy(unit, from.as_ref()).ok()?;
+                Some(Box::new(move || Answer::Copy(read())))
             }
             _ => None,
         }

@@ -13,6 +13,7 @@ mod large;
 mod limits;
 mod model;
 mod modules;
+mod rehearsal;
 mod requests;
 mod script;
 mod spaces;

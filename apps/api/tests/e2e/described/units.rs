@@ -212,6 +212,7 @@ impl ApiTester<'_> {
             "/v1/units/{unit}/asyncapi.json",
             "/admin/v1/units",
             "/admin/v1/units/{unit}",
+            "/admin/v1/units/{unit}/copy",
             "/admin/v1/units/{unit}/logs",
         ] {
             self.get(route, &["counter"]).await;

@@ -62,6 +62,9 @@ pub(crate) struct Started {
 pub(crate) struct DeployArgs {
     /// The .wasm file, or a project folder with a release build [default: the current folder]
     path: Option<PathBuf>,
+    /// Change nothing: try the module on a copy of the stored values, and report those that would fail or lose data
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     options: DeployOptions,
 }
@@ -95,6 +98,11 @@ fn assignment(text: &str) -> Result<String, String> {
 
 pub(super) async fn deploy(context: &Context, args: DeployArgs) -> anyhow::Result<()> {
     let module = module_at(&args.path.unwrap_or_else(|| PathBuf::from(".")))?;
+    if args.dry_run {
+        let (path, waivers) = (deployment_path(&args.options), &args.options.waivers);
+        let allows_loss = waivers.force || waivers.allow.iter().any(|class| class == "data");
+        return Box::pin(super::dry_run::run(context, &module, &path, allows_loss)).await;
+    }
     upload(context, &context.api()?, &module, &args.options).await
 }
 
@@ -105,16 +113,18 @@ pub(super) async fn upload(
     module: &[u8],
     options: &DeployOptions,
 ) -> anyhow::Result<()> {
+    let started = api.send(&deployment_path(options), module).await?;
+    finish(context, api, started, "deployed").await
+}
+
+fn deployment_path(options: &DeployOptions) -> String {
     let query = form_urlencoded::Serializer::new(String::new())
         .append_pair("force", &options.waivers.force.to_string())
         .extend_pairs(options.waivers.allow.iter().map(|class| ("allow", class)))
         .extend_pairs(options.webhook.iter().map(|pair| ("webhook", pair)))
         .extend_pairs(options.service.iter().map(|pair| ("service", pair)))
         .finish();
-    let started = api
-        .send(&format!("/admin/v1/units?{query}"), module)
-        .await?;
-    finish(context, api, started, "deployed").await
+    format!("/admin/v1/units?{query}")
 }
 
 pub(super) async fn description(api: &Api, unit: &str) -> anyhow::Result<Description> {

@@ -3,6 +3,7 @@
 mod cargo;
 pub(super) mod changes;
 mod dev;
+mod dry_run;
 pub(super) mod entities;
 mod find;
 pub(super) mod limits;
