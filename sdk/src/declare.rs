@@ -65,6 +65,8 @@ pub struct Item {
     /// A migration's state versions, from and to.
     pub versions: Option<(u32, u32)>,
     pub collection: Option<&'static str>,
+    /// The names after `on`.
+    pub targets: &'static [&'static str],
     /// An index's fields, each as a path.
     pub fields: &'static [&'static [&'static str]],
     pub kind: Kind,
@@ -102,6 +104,7 @@ pub struct Kind {
 ///         event held(Held);                      // `as exported` also allows the exporter; `as private` skips watchers
 ///         webhook full(Full);
 ///         migration upgrade from 1 to 2;         // fn(OldGarage, &mut Context) -> Result<Garage>
+///         migration merge on archive, reservations from 2 to 1; // the same, if it calls `convert_rows` for these
 ///         row_migration widen on reservations from 1 to 2;      // fn(&str, OldRow) -> Result<Reservation>
 ///
 ///         collection archive(Reservation) = ARCHIVE;            // a `Collection`, for a row type that is used twice
@@ -130,7 +133,7 @@ macro_rules! unit {
             $(#[doc = $entity_doc:literal])*
             entity $entity:ident($State:ty) $(version $version:literal)? $(as $grouped:ident)? {$(
                 $(#[doc = $doc:literal])*
-                $kind:ident $name:ident $(($($Data:ty),+))? $(on $collection:ident)? $(by $($($field:ident).+),+)?
+                $kind:ident $name:ident $(($($Data:ty),+))? $(on $($collection:ident),+)? $(by $($($field:ident).+),+)?
                     $(for $($role:ident)|+)? $(as $audience:ident)? $(from $from:literal to $to:literal)?
                     $(-> $Output:ty)? $(= $($target:ident)::+)?;
             )*}
@@ -163,7 +166,8 @@ macro_rules! unit {
                         roles: &[$($(__Roles::$role),+)?],
                         audience: [$(stringify!($audience),)? "watchers"][0],
                         versions: [$(Some(($from, $to)),)? None][0],
-                        collection: $crate::__collection!($kind [$($collection)?] $($($Data),+)?),
+                        collection: $crate::__collection!($kind [$($($collection)+)?] $($($Data),+)?),
+                        targets: &[$($(stringify!($collection)),+)?],
                         fields: &[$($(&[$(stringify!($field)),+]),+)?],
                         kind: $crate::__kind!($kind $name [$($($target)::+)?] $State $($(, $Data)+)? $(, $Output)?),
                     },)*],
@@ -184,6 +188,12 @@ macro_rules! unit {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __collection {
+    (migration $($rest:tt)*) => {
+        None
+    };
+    ($kind:ident [$first:ident $($more:ident)+] $($rest:tt)*) => {
+        compile_error!("only a `migration` can be on several collections")
+    };
     ($kind:ident [$collection:ident] $($rest:tt)*) => {
         Some(stringify!($collection))
     };

@@ -46,10 +46,32 @@ fn written<T: JsonSchema>() -> Value {
     schema::<T>(SchemaSettings::draft2020_12().for_serialize())
 }
 
+/// An `Option` that is always written is missing only in rows that are older than the field. Handlers read `None` there, and the
+/// default makes indexes do the same.
+fn mark_null_defaults(stored: &mut Value, written: &Value) {
+    let required = stored["required"].clone();
+    let has = |list: &Value, name: &str| {
+        list.as_array()
+            .is_some_and(|all| all.iter().any(|one| one == name))
+    };
+    let fields = stored.get_mut("properties").and_then(Value::as_object_mut);
+    for (name, field) in fields.into_iter().flatten() {
+        mark_null_defaults(field, &written["properties"][name]);
+        let is_option = has(&written["required"], name) && !has(&required, name);
+        if let Some(keywords) = field.as_object_mut().filter(|_| is_option) {
+            keywords.entry("default").or_insert(Value::Null);
+        }
+    }
+}
+
 /// Describes a value that the unit stores and reads back.
 #[must_use]
 pub fn describe_state<T: JsonSchema>() -> Schemas {
-    vec![("data", accepted::<T>())]
+    let mut stored = accepted::<T>();
+    if IS_INTERFACE_2 {
+        mark_null_defaults(&mut stored, &written::<T>());
+    }
+    vec![("data", stored)]
 }
 
 /// Describes a value that the unit only writes.
@@ -94,6 +116,9 @@ fn item(item: &Item) -> Value {
     });
     if let Some(collection) = item.collection {
         described["collection"] = collection.into();
+    }
+    if item.kind.name == "migration" && !item.targets.is_empty() {
+        described["converts"] = item.targets.into();
     }
     if !item.fields.is_empty() {
         described["fields"] = item.paths().collect();

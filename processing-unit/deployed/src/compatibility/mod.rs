@@ -119,7 +119,8 @@ pub fn rollback_breaks(active: &Manifest, target: &Manifest) -> Vec<Break> {
             let forward = migrations(writer, to, from).unwrap_or_default();
             let one_way = forward
                 .iter()
-                .filter(|step| !converts(&backward, step.collection.as_deref()));
+                .filter(|step| targets(step).any(|target| !converts(&backward, target)))
+                .map(|step| &step.item);
             found.extend(one_way.map(|Item { kind, name, .. }| {
                 Class::Data.because(format!("{} `{name}` has no reverse", kind.name()))
             }));
@@ -137,22 +138,24 @@ const fn is_task(kind: Kind) -> bool {
     )
 }
 
-fn migrations(entity: &EntityManifest, from: u32, to: u32) -> Option<Vec<&Item>> {
+fn migrations(entity: &EntityManifest, from: u32, to: u32) -> Option<Vec<&ItemManifest>> {
     let steps = entity.interface().migrations(from, to)?;
-    Some(steps.iter().map(|at| &entity.items[*at].item).collect())
+    Some(steps.iter().map(|at| &entity.items[*at]).collect())
 }
 
-/// Whether any of the migrations can change a collection, or the state. If a version step has row migrations, its entity
-/// migration sees only the state.
-fn converts(steps: &[&Item], collection: Option<&str>) -> bool {
-    steps.iter().any(|step| {
-        let is_row_migration =
-            |other: &&Item| other.kind == Kind::RowMigration && other.versions == step.versions;
-        step.collection.as_deref() == collection || !steps.iter().any(is_row_migration)
-    })
+/// The collections that a migration converts. `None` is the state.
+fn targets(step: &ItemManifest) -> impl Iterator<Item = Option<&str>> {
+    let named = step.converts.iter().map(|name| Some(name.as_str()));
+    named.chain([step.item.collection.as_deref()])
 }
 
-fn state_breaks(old: &EntityManifest, new: &EntityManifest, steps: &[&Item]) -> Vec<Break> {
+fn converts(steps: &[&ItemManifest], collection: Option<&str>) -> bool {
+    steps
+        .iter()
+        .any(|step| targets(step).any(|target| target == collection))
+}
+
+fn state_breaks(old: &EntityManifest, new: &EntityManifest, steps: &[&ItemManifest]) -> Vec<Break> {
     let check = |(_, collection, schema): (String, Option<&str>, &Value)| {
         let label = collection.map_or("the state".to_owned(), |c| format!("the collection `{c}`"));
         let reason = match new.row_schema(collection) {
@@ -160,7 +163,15 @@ fn state_breaks(old: &EntityManifest, new: &EntityManifest, steps: &[&Item]) -> 
             Some(reader) => accepts(reader, schema, UnknownField::Rejected).err()?,
             None => "it is removed".to_owned(),
         };
-        Some(Class::Data.because(format!("{label} changes without a migration: {reason}")))
+        let advice = match collection {
+            Some(name) if converts(steps, None) => format!(
+                "; add a row migration, or write `migration NAME on {name}` if that converts the rows"
+            ),
+            _ => String::new(),
+        };
+        Some(Class::Data.because(format!(
+            "{label} changes without a migration: {reason}{advice}"
+        )))
     };
     old.views().filter_map(check).collect()
 }

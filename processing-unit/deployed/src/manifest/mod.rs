@@ -1,5 +1,5 @@
-//! A module's description of itself: its [`Interface`], with descriptions and JSON Schemas. The state machine parses only the
-//! manifests of spaces.
+//! A module's description of itself: its [`Interface`], with descriptions and JSON Schemas. The state machine reads only the
+//! manifests of spaces, and the defaults of stored fields.
 
 mod additions;
 pub mod schema;
@@ -72,6 +72,9 @@ pub struct ItemManifest {
     /// The payload schema of a timer, message, collection row, event or webhook, or of a reply's context.
     #[serde(default = "any")]
     pub data: Value,
+    /// The collections that a migration converts besides the state.
+    #[serde(default)]
+    pub converts: Vec<String>,
 }
 
 const fn any() -> Value {
@@ -211,6 +214,14 @@ impl EntityManifest {
             let mut identities = vec![format!("{group} `{name}`")];
             identities.extend((*kind == Kind::Watch).then(|| "watch handler".to_owned()));
             let versions = declared.item.versions;
+            let is_row_step = |other: &ItemManifest| {
+                other.item.kind == Kind::RowMigration && other.item.versions == versions
+            };
+            if !declared.converts.is_empty() && self.items.iter().any(is_row_step) {
+                return Err(format!(
+                    "`{name}` cannot convert rows in a step with row migrations: give each collection a row migration"
+                ));
+            }
             identities.extend(versions.map(|(from, to)| match &declared.item.collection {
                 Some(collection) => format!("migration of `{collection}` from {from} to {to}"),
                 None => format!("migration from {from} to {to}"),

@@ -216,6 +216,7 @@ impl SpaceManifest {
             input: true.into(),
             output: true.into(),
             data: true.into(),
+            converts: Vec::new(),
         });
         let mut entity = EntityManifest {
             name: ENTRY_TYPE.to_owned(),

@@ -417,3 +417,24 @@ fn a_release_of_interface_1_keeps_its_bytes_in_snapshots() {
     let both = (first, second);
     assert!(both == codec::decode(&codec::encode(&both).unwrap()).unwrap());
 }
+
+#[test]
+fn a_migration_of_the_state_covers_only_the_collections_that_it_names() {
+    let old = shop(&[]).unwrap();
+    let with =
+        |up: &[&str], down: &[&str]| {
+            shop(&[
+("/state_version", json!(2)),
+("/items/0/data/required", json!(["price"])),
+("/items/-", json!({"kind": "migration", "name": "up", "converts": up, "versions": [1, 2]})),
+("/items/-", json!({"kind": "migration", "name": "down", "converts": down, "versions": [2, 1]})),
+]).unwrap()
+        };
+    assert!(deployment_breaks(&old, &with(&[], &[]))[0].contains("`migration NAME on rows`"));
+    assert_eq!(deployment_breaks(&old, &with(&["rows"], &[])), [""; 0]);
+    assert_eq!(
+        rollback_breaks(&with(&["rows"], &[]), &old),
+        ["thing: migration `up` has no reverse"]
+    );
+    assert_eq!(rollback_breaks(&with(&["rows"], &["rows"]), &old), [""; 0]);
+}
