@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use processing_unit::units::manifest::schema::{is_decimal, parts, subschemas};
+use processing_unit::units::manifest::schema::{is_decimal, parts, property, subschemas};
 use serde_json::Value;
 
 use crate::audit::sha256;
@@ -155,7 +155,7 @@ pub(super) fn columns(collection: Option<&str>, schema: &Value, interface: u32) 
     columns.push(column("state_version", ColumnType::Bigint, &version));
     columns.push(column("data", ColumnType::Json, "data -> 'value'"));
     columns.extend(field_columns(
-        "data -> 'value'",
+        |field| field_or_default(schema, field),
         schema,
         interface,
         &FIXED_NAMES,
@@ -181,18 +181,44 @@ pub(super) fn entry_columns(schema: &Value, interface: u32) -> Vec<Column> {
         column("deliveries", ColumnType::Bigint, &deliveries),
     ];
     let names = fixed.each_ref().map(|one| one.name.as_str());
-    let fields = field_columns(&member("value"), schema, interface, &names);
+    let fields = field_columns(
+        |field| field_of(&member("value"), field),
+        schema,
+        interface,
+        &names,
+    );
     fixed.into_iter().chain(fields).collect()
 }
 
-/// `value` is the SQL for the object that has the fields.
-fn field_columns(value: &str, schema: &Value, interface: u32, fixed: &[&str]) -> Vec<Column> {
+fn field_of(object: &str, field: &str) -> String {
+    format!("{object} -> {}::text", literal(field))
+}
+
+/// A unit's handlers see the default in a field that a row lacks.
+fn field_or_default(schema: &Value, field: &str) -> String {
+    let stored = field_of("data -> 'value'", field);
+    match property(schema, schema, field).map(|one| &one["default"]) {
+        None | Some(Value::Null) => stored,
+        Some(default) => format!(
+            "coalesce({stored}, {}::jsonb)",
+            literal(&default.to_string())
+        ),
+    }
+}
+
+/// `read` returns the SQL for a field's JSON.
+fn field_columns(
+    read: impl Fn(&str) -> String,
+    schema: &Value,
+    interface: u32,
+    fixed: &[&str],
+) -> Vec<Column> {
     let mut columns = Vec::new();
     let fields = fields(schema, interface);
     let mut taken: BTreeSet<String> = fields.keys().map(|&field| field.to_owned()).collect();
     for (field, sql_type) in fields.into_iter().take(FIELDS_MAX) {
         if let Some(name) = column_name(field, fixed, &mut taken) {
-            let json = format!("{value} -> {}::text", literal(field));
+            let json = read(field);
             columns.push(column(&name, sql_type, &sql_type.cast(&json)));
         }
     }

@@ -38,6 +38,19 @@ pub fn subschemas<'a>(root: &'a Value, schema: &'a Value) -> Option<Vec<&'a Valu
     Some(found)
 }
 
+/// The schema of an object's field, unless it depends on the variant of an enum.
+#[must_use]
+pub fn property<'a>(root: &'a Value, object: &'a Value, name: &str) -> Option<&'a Value> {
+    object["properties"].get(name).or_else(|| {
+        let variants = subschemas(root, object)?.into_iter().skip(1);
+        let mut fields = variants
+            .filter_map(|one| one.get("properties"))
+            .map(|all| all.get(name));
+        let first = fields.next()??;
+        fields.all(|other| other == Some(first)).then_some(first)
+    })
+}
+
 /// Whether the schema itself, without its parts, describes a decimal number in a string.
 #[must_use]
 pub fn is_decimal(schema: &Value) -> bool {

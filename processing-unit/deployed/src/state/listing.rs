@@ -7,11 +7,13 @@ use std::sync::Arc;
 use grid_core::{Slot, SlotMap, Timestamp};
 
 use super::entities::{Entities, SlotEntities};
+use super::registry::Unit;
 use super::summary::index_entry;
 use super::versions::{Versions, unknown_unit};
 use crate::find::{Find, Found, FoundRow};
 use crate::json::Json;
 use crate::limits::CALL_FUEL_MAX;
+use crate::messages::Action;
 use crate::names::Address;
 use crate::ordering::split_owner;
 use crate::outcome::{Failure, Outcome};
@@ -36,12 +38,20 @@ pub(super) struct CapturedPage {
     limit: u32,
 }
 
+/// The state version that a staged change gives an entity type. Other partitions may have activated it already, and their pages
+/// cannot be merged with those of another version.
+fn staged_state_version(unit: &Unit, entity: &str) -> Option<u32> {
+    let release = match &unit.staged.as_ref()?.1 {
+        Action::Deploy(release) => release,
+        Action::Rollback => unit.versions.previous()?.1,
+        _ => return None,
+    };
+    Some(release.interface.entity(entity).ok()?.1.state_version)
+}
+
 impl CapturedPage {
-    pub(super) fn new(
-        versions: &Arc<Versions>,
-        entities: &Entities,
-        find: &Find,
-    ) -> Result<Self, Outcome> {
+    pub(super) fn new(unit: &Unit, entities: &Entities, find: &Find) -> Result<Self, Outcome> {
+        let versions = &unit.versions;
         versions.require_module().map_err(Outcome::Unknown)?;
         let (_, release) = versions.active().ok_or_else(|| unknown_unit(&find.unit))?;
         let (_, declared) = release
@@ -56,6 +66,15 @@ impl CapturedPage {
         let summary = entities.summary(&find.unit);
         if summary.is_filling(&find.entity, index.number) {
             return Err(Outcome::Busy(index.backfill_message()));
+        }
+        let is_switching = staged_state_version(unit, &find.entity)
+            .is_some_and(|next| next != declared.state_version);
+        let outdated = summary.count_entities(|stage| {
+            stage.entity == find.entity
+                && versions.may_change(&stage.entity, &stage.shapes, index.collection.as_deref())
+        });
+        if index.order.is_some() && (is_switching || outdated > 0) {
+            return Err(Outcome::Busy(index.migration_message()));
         }
         let number = index.number.to_be_bytes();
         let [start, end] = [bounds.start, bounds.end].map(|bound| [&number, &bound[..]].concat());
@@ -132,7 +151,9 @@ impl CapturedPage {
                 )));
             }
         };
-        cost.fuel += value.as_str().len() as u64;
+        let defaults = &self.index.defaults.shown;
+        let value = Json::from_checked(&defaults.fill(value.as_str()));
+        cost.fuel += value.as_str().len() as u64 + defaults.fuel(value.as_str());
         Some(Ok(FoundRow {
             position: position.to_vec(),
             id: id.to_owned(),

@@ -209,6 +209,32 @@ impl Migration<'_> {
 }
 
 impl Versions {
+    /// Whether a migration has yet to change a collection, or the state, of an entity. `shapes` has the entity's shape, then
+    /// those of its unconverted rows.
+    pub(super) fn may_change(
+        &self,
+        entity_type: &str,
+        shapes: &[u32],
+        collection: Option<&str>,
+    ) -> bool {
+        let Some((active, _)) = self.active_shape(entity_type) else {
+            return false;
+        };
+        let mut outdated = shapes
+            .iter()
+            .enumerate()
+            .filter(|(_, shape)| **shape != active);
+        self.has_unit_changes()
+            && outdated.any(|(at, shape)| {
+                self.steps(entity_type, *shape, active).iter().any(|step| {
+                    match step.is_row_wise() {
+                        true => step.declared().collection.as_deref() == collection,
+                        false => at == 0 && (collection.is_none() || step.is_whole()),
+                    }
+                })
+            })
+    }
+
     /// Brings an entity to the active `shape`.
     pub(super) fn migrate(
         &self,
@@ -255,6 +281,17 @@ impl Migrator for Versions {
         Ok(match self.pending_shape(&draft) {
             Some(shape) => Member::after_migration(entity, self.migrate(draft, shape, seed, cost)?),
             None => Member::new(entity, draft),
+        })
+    }
+
+    fn is_converting(&self, entity: &Draft, collection: &str) -> bool {
+        let totals = entity.totals();
+        totals.unconverted.iter().any(|(shape, _)| {
+            self.may_change(
+                &entity.address().entity,
+                &[totals.shape.0, *shape],
+                Some(collection),
+            )
         })
     }
 

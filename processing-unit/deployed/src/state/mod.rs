@@ -205,6 +205,14 @@ impl Units {
         if entry.has_unit_changes() {
             unit.fairness.get_or_insert_default();
         }
+        if entry.has_unit_changes()
+            && !unit.versions.has_unit_changes()
+            && unit.versions_mut().adopt_unit_changes()
+        {
+            // A running sweep has passed some entities and rows without the new indexes.
+            unit.maintenance.phase = None;
+            unit.backlog.sweep_again_at = Some(entry.now());
+        }
         let mut current = UnitContext {
             entry,
             name,

@@ -279,7 +279,7 @@ impl Units {
         if let Some((who, _)) = local.throttle(demand) {
             return Err(who.outcome());
         }
-        let page = CapturedPage::new(&unit.versions, &self.entities, find)?;
+        let page = CapturedPage::new(unit, &self.entities, find)?;
         Ok(move || {
             let (found, fuel) = page.read(now);
             local.charge(demand, fuel);

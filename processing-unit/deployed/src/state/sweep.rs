@@ -30,6 +30,8 @@ pub(super) const INDEX_WEIGHT: u64 = 4;
 pub(super) const BYTE_FUEL: u64 = 4;
 /// A deleted entity with at most this many cells is freed at once.
 const FREED_AT_ONCE_MAX: usize = 100;
+/// A migration that an entity has no room for is tried again after this long.
+const GROWTH_RETRY_MS: u64 = 60_000;
 
 impl UnitContext<'_> {
     /// Works on the sweep's next entity, or ends the sweep. Returns the fuel.
@@ -187,11 +189,11 @@ impl UnitContext<'_> {
             return Some(Phase::Entries);
         }
         let (mut cost, mut next) = (Cost::default(), Phase::Entries);
-        let (mut failure, mut skipped) = (None, None);
+        let (mut failure, mut skipped, mut is_full) = (None, None, false);
         for row in entity.rows(after.map_or(Bound::Unbounded, Bound::Excluded)) {
             let converted = (converts && row.shape != draft.totals().shape).then(|| {
                 let value = versions.convert(&draft, row, &mut cost)?;
-                check_growth(&draft, row.value, value)
+                check_growth(&draft, row.value, value).inspect_err(|_| is_full = true)
             });
             let reason = match converted
                 .and_then(|result| result.map_err(|error| failure = Some(error)).ok())
@@ -214,6 +216,12 @@ impl UnitContext<'_> {
         *fuel += cost.fuel;
         self.unit.fuel += cost.fuel;
         self.log_migration(address, &cost.logs);
+        if is_full && self.entry.has_unit_changes() {
+            self.unit
+                .backlog
+                .sweep_again_at
+                .get_or_insert(self.entry.now() + GROWTH_RETRY_MS);
+        }
         // One example for each slice is enough: the unit's status counts all such rows.
         if let Some(failure) = failure {
             self.unit.failures += 1;

@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::interface::Item;
 use crate::limits::ROLLBACKS_MAX;
 use crate::messages::{Outcome, Release};
 use crate::names::Address;
 use crate::spaces::Space;
-use crate::store::{Access, Draft, Entity, Indexes, ShapeId};
+use crate::store::{Access, Draft, Entity, IndexDefaults, Indexes, ShapeId};
 
 pub(super) fn unknown_unit(name: &str) -> Outcome {
     Outcome::Unknown(format!("no unit `{name}` is deployed"))
@@ -43,7 +44,13 @@ pub(super) struct Catalog {
     /// Only for types that have had an index.
     indexes: BTreeMap<String, Arc<Indexes>>,
     is_grouped: BTreeMap<String, bool>,
+    /// Whether indexes use defaults and wait for migrations, as they do from `LEVEL_UNIT_CHANGES` on.
+    #[serde(skip)]
+    has_unit_changes: bool,
 }
+
+/// By index number.
+pub(super) type StoredDefaults = BTreeMap<u32, Arc<IndexDefaults>>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Version {
@@ -174,20 +181,67 @@ impl Versions {
         }
     }
 
+    pub(super) fn has_unit_changes(&self) -> bool {
+        self.catalog
+            .as_ref()
+            .is_some_and(|catalog| catalog.has_unit_changes)
+    }
+
+    /// Begins the rules of `LEVEL_UNIT_CHANGES`. Returns whether an index must be filled again, because it has a default.
+    pub(super) fn adopt_unit_changes(&mut self) -> bool {
+        let catalog = self.catalog.get_or_insert_default();
+        catalog.has_unit_changes = true;
+        let before = catalog.last_index_number;
+        self.update_catalog();
+        self.catalog
+            .as_ref()
+            .is_some_and(|catalog| catalog.last_index_number > before)
+    }
+
+    /// `None` before [`Self::adopt_unit_changes`].
+    pub(super) fn stored_defaults(&self) -> Option<StoredDefaults> {
+        let catalog = self.catalog.as_ref().filter(|one| one.has_unit_changes)?;
+        let all = catalog.indexes.values().flat_map(|indexes| &indexes.all);
+        Some(
+            all.map(|index| (index.number, Arc::clone(&index.defaults)))
+                .collect(),
+        )
+    }
+
+    pub(super) fn restore_defaults(&mut self, mut stored: StoredDefaults) {
+        let catalog = self.catalog.get_or_insert_default();
+        catalog.has_unit_changes = true;
+        for indexes in catalog.indexes.values_mut() {
+            for index in &mut Arc::make_mut(indexes).all {
+                index.defaults = stored.remove(&index.number).unwrap_or_default();
+            }
+        }
+    }
+
     /// Adopts the active version's indexes and grouping.
     pub(super) fn update_catalog(&mut self) {
         let release = self.active().map(|(_, release)| Arc::clone(release));
         let catalog = self.catalog.get_or_insert_default();
-        for entity in release
+        // Plain JSON, because a replay must not depend on the checks of `Manifest::parse`, which may change.
+        let manifest: Value = release
+            .as_ref()
+            .filter(|release| catalog.has_unit_changes && release.space.is_none())
+            .and_then(|release| serde_json::from_str(release.manifest.as_str()).ok())
+            .unwrap_or_default();
+        for (at, entity) in release
             .iter()
             .flat_map(|release| &release.interface.entities)
+            .enumerate()
         {
             catalog
                 .is_grouped
                 .insert(entity.name.clone(), entity.grouped);
             let earlier = catalog.indexes.remove(&entity.name).unwrap_or_default();
-            let indexes =
-                Arc::unwrap_or_clone(earlier).updated(entity, &mut catalog.last_index_number);
+            let indexes = Arc::unwrap_or_clone(earlier).updated(
+                entity,
+                &manifest["entities"][at],
+                &mut catalog.last_index_number,
+            );
             if indexes.generation > 0 {
                 catalog
                     .indexes

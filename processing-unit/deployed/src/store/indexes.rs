@@ -5,9 +5,13 @@
 //! (versions of a type's set of indexes) come from one counter per unit. Each entity records the generation up to which it is
 //! backfilled.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::cell::{Cell, LOCAL, SHARED, UNINDEXED, index_prefix};
+use super::defaults::IndexDefaults;
 use crate::interface::{EntityType, Kind};
 use crate::ordering::Index;
 
@@ -22,6 +26,9 @@ pub(crate) struct IndexDefinition {
     pub(crate) order: Option<Index>,
     /// Whether clients may query the index across entities. The partition then also keeps one merged copy of all entries.
     is_shared: bool,
+    /// Empty below `LEVEL_UNIT_CHANGES`. Snapshots store it apart.
+    #[serde(skip)]
+    pub(crate) defaults: Arc<IndexDefaults>,
 }
 
 impl IndexDefinition {
@@ -43,8 +50,15 @@ impl IndexDefinition {
         )
     }
 
-    /// Builds a row's index entry; `None` if the row lacks an indexed field. If a field cannot be indexed, sets `error` and
-    /// returns an `UNINDEXED` marker, by which the unit's status counts the row as skipped.
+    pub(crate) fn migration_message(&self) -> String {
+        format!(
+            "the index `{}` waits until its rows are migrated: try again later. `grid unit logs` names any that fail",
+            self.name
+        )
+    }
+
+    /// Builds a row's index entry; `None` if an indexed field has no value or default. If a field cannot be indexed, sets `error`
+    /// and returns an `UNINDEXED` marker, by which the unit's status counts the row as skipped.
     pub(super) fn entry(
         &self,
         row_key: &str,
@@ -52,7 +66,11 @@ impl IndexDefinition {
         error: &mut Option<String>,
     ) -> Option<Cell> {
         let mut sort_key = Vec::with_capacity(64);
-        match self.order.as_ref()?.encode(value, &mut sort_key) {
+        match self
+            .order
+            .as_ref()?
+            .encode(&self.defaults.indexed.fill(value), &mut sort_key)
+        {
             Ok(has_fields) => has_fields.then(|| Cell::entry(self.prefix(), &sort_key, row_key)),
             Err(reason) => {
                 let key = self.stored_key(row_key);
@@ -79,6 +97,7 @@ impl IndexDefinition {
             [self, other].map(|index| index.order.as_ref().map(|order| &order.fields));
         (&self.collection, fields, self.is_shared)
             == (&other.collection, other_fields, other.is_shared)
+            && self.defaults.indexed == other.defaults.indexed
     }
 }
 
@@ -91,8 +110,14 @@ pub(crate) struct Indexes {
 
 impl Indexes {
     /// Returns the indexes for a newly activated version of the type. An unchanged or merely renamed index keeps its number, and
-    /// so needs no backfill. New numbers come from `last_number`, the unit's counter.
-    pub(crate) fn updated(mut self, declared: &EntityType, last_number: &mut u32) -> Self {
+    /// so needs no backfill. New numbers come from `last_number`, the unit's counter. The defaults come from `manifest`, the
+    /// type's part of the unit's manifest.
+    pub(crate) fn updated(
+        mut self,
+        declared: &EntityType,
+        manifest: &Value,
+        last_number: &mut u32,
+    ) -> Self {
         let mut unmatched = std::mem::take(&mut self.all);
         let mut next_number = || {
             *last_number += 1;
@@ -104,12 +129,21 @@ impl Indexes {
             .iter()
             .filter(|item| matches!(item.kind, Kind::Index | Kind::Listing))
         {
+            let mut items = manifest["items"].as_array().into_iter().flatten();
+            let schema = match &item.collection {
+                Some(name) => items
+                    .find(|one| one["kind"] == "collection" && one["name"] == *name)
+                    .map(|one| &one["data"]),
+                None => manifest.get("state"),
+            };
+            let defaults = schema.map(|schema| IndexDefaults::new(schema, item.index.as_ref()));
             let mut index = IndexDefinition {
                 number: 0,
                 name: item.name.clone(),
                 collection: item.collection.clone(),
                 order: item.index.clone(),
                 is_shared: item.has_roles(),
+                defaults: Arc::new(defaults.unwrap_or_default()),
             };
             // An index that is still declared does not give its entries to a new index with the same definition.
             let is_reusable = |old: &IndexDefinition| {

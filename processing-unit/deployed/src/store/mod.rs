@@ -4,6 +4,7 @@
 //! entity, and reads both as one. It keeps the derived cells and the totals up to date, so a commit only moves cells.
 
 pub(crate) mod cell;
+mod defaults;
 mod draft;
 mod encoding;
 mod entity;
@@ -14,6 +15,7 @@ mod totals;
 mod transaction;
 
 pub(crate) use cell::{Batch, Cell, CellRef, ShapeId, StoredRow, TaskError, Timer, TimerId};
+pub(crate) use defaults::IndexDefaults;
 pub(crate) use draft::{Draft, Patch};
 pub(crate) use encoding::Decoded;
 pub(crate) use entity::{Entity, EntityName};

@@ -91,6 +91,9 @@ pub(crate) trait Migrator: Send + Sync {
         cost: &mut Cost,
     ) -> Result<Member, Failure>;
 
+    /// Whether the entity may have rows in this collection that a migration has yet to change.
+    fn is_converting(&self, entity: &Draft, collection: &str) -> bool;
+
     /// The value of a row in its entity's shape.
     fn convert(&self, entity: &Draft, row: RowRef<'_>, cost: &mut Cost) -> Result<Json, Failure>;
 }

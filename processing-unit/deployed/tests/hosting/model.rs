@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use deployed_units::ordering::Range;
-use deployed_units::{Action, Change, Find, Outcome};
+use deployed_units::{Action, Called, Change, Find, Outcome};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -268,6 +268,22 @@ impl Model {
     }
 }
 
+/// Runs a background step if an index waits for its migration, and returns whether it did.
+fn wait_for_index(grid: &mut Grid, outcome: &Outcome) -> bool {
+    grid.now = grid.now + 1_000;
+    matches!(outcome, Outcome::Busy(reason) if reason.contains("rows are migrated"))
+        && grid.step_until(grid.now + 1_000)
+}
+
+fn retrying(grid: &mut Grid, call: impl Fn(&mut Grid) -> Called) -> Called {
+    loop {
+        let called = call(grid);
+        if !wait_for_index(grid, &called.outcome) {
+            return called;
+        }
+    }
+}
+
 /// All pages of an index or a listing: entity ID, row key and value.
 pub(crate) fn find_all(
     grid: &mut Grid,
@@ -292,7 +308,10 @@ pub(crate) fn find_all(
     let mut rows = Vec::new();
     loop {
         grid.now = grid.now + 1_000;
-        let page = grid.find(&find).unwrap();
+        let page = match grid.find(&find) {
+            Err(outcome) if wait_for_index(grid, &outcome) => continue,
+            page => page.unwrap(),
+        };
         assert!(page.rows.len() <= limit as usize);
         find.range.after = page.next();
         rows.extend(page.rows.into_iter().map(|row| {
@@ -330,7 +349,9 @@ fn path(sheet: usize) -> String {
 }
 
 fn command(grid: &mut Grid, model: &mut Model, sheet: usize, ops: &[Op]) {
-    let called = grid.command(&path(sheet), "run", json!({"ops": to_json(sheet, ops)}));
+    let called = retrying(grid, |grid| {
+        grid.command(&path(sheet), "run", json!({"ops": to_json(sheet, ops)}))
+    });
     let mut next = model.clone();
     match (next.run(sheet, ops), &called.outcome) {
         (Some(output), _) => {
@@ -356,7 +377,9 @@ fn compare(steps: Vec<Step>) {
             Step::Command(sheet, ops) => command(&mut grid, &mut model, sheet, &ops),
             Step::Query(sheet, op) => {
                 let ops = [op];
-                let called = grid.query(&path(sheet), "read", json!({"ops": to_json(sheet, &ops)}));
+                let called = retrying(&mut grid, |grid| {
+                    grid.query(&path(sheet), "read", json!({"ops": to_json(sheet, &ops)}))
+                });
                 assert_eq!(Some(called.done()), model.run(sheet, &ops), "{ops:?}");
             }
             Step::Find { reverse, limit } => {

@@ -264,6 +264,11 @@ impl Frame {
         if draft.totals().generation < index.number {
             return Err(Outcome::Busy(index.backfill_message()));
         }
+        if let (Some(scope), Some(collection)) = (&self.scope, &index.collection)
+            && scope.migrator.is_converting(draft, collection)
+        {
+            return Err(Outcome::Busy(index.migration_message()));
+        }
         // The cursor and the values usually come from the caller's input.
         let bounds = range.bounds(order).map_err(|message| Outcome::Rejected {
             code: "bad_request".to_owned(),
