@@ -13,6 +13,8 @@
 
 mod columns;
 #[cfg(test)]
+mod schema_change_tests;
+#[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;

@@ -22,7 +22,7 @@ async fn reconcile(sql: &mut PgConnection) -> Vec<String> {
     errors
 }
 
-async fn settle(sql: &mut PgConnection) {
+pub(super) async fn settle(sql: &mut PgConnection) {
     assert_eq!(reconcile(sql).await, [""; 0]);
     assert_eq!(plan(sql).await.expect("a plan").len(), 0);
 }

@@ -1,11 +1,12 @@
 //! Three partitions with a relay and a clock that the test controls. Each partition has a second replica, its twin, which
 //! `Grid::check` restores from a snapshot, and which must produce the same results ever after.
+//! The pump's tests include this file, and know the crate by another path, so the parent module imports it as `units`.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use deployed_units::requests::ServiceRequest;
-use deployed_units::{
+use super::units::requests::ServiceRequest;
+use super::units::{
     Action, Address, Answer, Call, Called, Cause, Change, ChangeRequest, Command, Description,
     Entry, FailedTask, Find, Found, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role,
     Roles, Row, TaskId, UnitStatus, Units, View, Webhook, WebhookResult, home_keys, module,

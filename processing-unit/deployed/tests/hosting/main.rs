@@ -17,3 +17,5 @@ mod rehearsal;
 mod requests;
 mod script;
 mod spaces;
+
+use deployed_units as units;
