@@ -95,8 +95,10 @@ pub const TEXT_BYTES_MAX: usize = 1 << 10;
 pub const LOG_LINES_MAX: usize = 200;
 
 /// The length of a *chain*: the messages, requests and immediately due timers that one call causes, directly or through each
-/// other. The limit ends endless loops.
+/// other. It is divided among the branches.
 pub const CHAIN_MAX: u32 = 4_096;
+/// From `LEVEL_UNIT_CHANGES` on: the further tasks that a chain may cause in one partition, in branches that have used up their part.
+pub const LONG_CHAIN_TASKS_MAX: u32 = 16_384;
 /// Below `LEVEL_FAULT_ISOLATION`, only a timer that is set at least this far ahead starts a new chain, in ms.
 pub const CHAIN_PAUSE_MS: u64 = 1_000;
 /// A unit's unacknowledged messages from one partition to one sixteenth of the slots. Commands and timers may fill only half of

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 
 use super::calls::Task;
+use super::chains::{self, Step};
 use super::entities::row_record;
 use super::quotas::{MESSAGES_FULL, in_flight_max};
 use super::share::ROW_FUEL;
@@ -24,12 +25,15 @@ use crate::messages::{
     Webhook,
 };
 use crate::names::Address;
+use crate::requests::Target;
 use crate::runtime::Effects;
 use crate::store::cell::RowRef;
 use crate::store::{Draft, Entity, EntityName, Patch, Timer, Totals};
 
 /// How many deleted entities with one ID may wait to be freed. Each write to a new entity with that ID visits all of them.
 const REMAINS_MAX: usize = 8;
+const CHAIN_TOO_LONG: &str = "a chain of timers and messages is too long, or branches too often: break the loop, or set a timer \
+    at least 1 ms ahead";
 const WEBHOOKS_FULL: &str = "too many of the unit's webhooks are not delivered yet";
 
 fn over_limit(message: String) -> Outcome {
@@ -144,11 +148,11 @@ impl UnitContext<'_> {
                 member.clear();
             }
         }
-        let allowance = self.check_chain(task, &effects);
-        self.draft_timers(&mut effects, *allowance.as_ref().unwrap_or(&0));
+        let step = self.check_chain(task, &effects);
+        self.draft_timers(&mut effects, step.as_ref().map_or(0, |step| step.allowance));
         self.check_size(effects.members.iter().map(|member| &member.draft))
             .map_err(|outcome| self.wait_for_room(task, outcome))?;
-        let allowance = allowance?;
+        let step = step?;
         match self.entry.has_fault_isolation() {
             true => self.check_quotas(task.kind, release, &effects),
             false => self.check_shared_quotas(task.kind, &effects),
@@ -173,7 +177,8 @@ impl UnitContext<'_> {
                 *fuel += cost;
             }
         }
-        self.send_all(release, (task.to, &others), effects, allowance);
+        self.unit.chains.record(&step);
+        self.send_all(release, (task.to, &others), effects, step.allowance);
         Ok(())
     }
 
@@ -368,13 +373,28 @@ impl UnitContext<'_> {
     }
 
     /// Divides the task's allowance among the messages, requests and early timers that it causes, and returns the part of each.
-    fn check_chain(&self, task: &Task<'_>, effects: &Effects) -> Result<u32, Outcome> {
+    fn check_chain(&mut self, task: &Task<'_>, effects: &Effects) -> Result<Step, Outcome> {
         let timers = effects
             .members
             .iter()
             .flat_map(|member| member.timers.values().flatten());
         let early = timers.filter(|(at, _)| continues_chain(self.entry, *at));
         let caused = (effects.messages.len() + effects.requests.len() + early.count()) as u32;
+        // The sender's partition may have reached the feature level before this one.
+        if caused > 0 && (self.entry.has_unit_changes() || task.allowance > CHAIN_MAX) {
+            let allowance = chains::with_id(task.allowance, || self.entry.next_random());
+            let requests = effects
+                .requests
+                .iter()
+                .filter(|request| matches!(request.target, Target::Entity(_)));
+            let step = self.unit.chains.check(
+                self.entry.now(),
+                allowance,
+                caused,
+                requests.count() as u32,
+            );
+            return step.ok_or_else(|| over_limit(CHAIN_TOO_LONG.to_owned()));
+        }
         let left = task.allowance.checked_sub(caused).ok_or_else(|| {
             let pause_ms = if self.entry.has_fault_isolation() { 1 } else { CHAIN_PAUSE_MS };
             over_limit(format!(
@@ -382,7 +402,7 @@ impl UnitContext<'_> {
                  timer at least {pause_ms} ms ahead"
             ))
         })?;
-        Ok(left / caused.max(1))
+        Ok(Step::within(left / caused.max(1)))
     }
 
     /// Returns the reason why the handler must wait.

@@ -17,6 +17,7 @@
 mod background;
 mod backlog;
 mod calls;
+mod chains;
 mod commit;
 mod copy;
 mod delivery;

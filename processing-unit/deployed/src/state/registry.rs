@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::backlog::{Backlog, Received};
+use super::chains::Chains;
 use super::deployment::Coordination;
 use super::fairness::Fairness;
 use super::quotas::Quotas;
@@ -101,6 +102,9 @@ pub(super) struct Unit {
     /// `None` below `LEVEL_UNIT_CHANGES`.
     #[serde(skip)]
     pub(super) fairness: Option<Fairness>,
+    /// Empty below `LEVEL_UNIT_CHANGES`.
+    #[serde(skip)]
+    pub(super) chains: Chains,
 }
 
 impl Unit {

@@ -15,6 +15,7 @@ use uuid::Uuid;
 
 use super::Units;
 use super::backlog::Backlog;
+use super::chains::Chains;
 use super::entities::SlotEntities;
 use super::fairness::Fairness;
 use super::quotas::Quotas;
@@ -114,6 +115,8 @@ impl View {
             })
             .map(|(name, unit)| (name, &unit.backlog, &unit.quotas))
             .collect();
+        let chains = units.clone().map(|(name, unit)| (name, &unit.chains));
+        let chains: Vec<_> = chains.filter(|(_, all)| !all.is_empty()).collect();
         let fairness: Vec<_> = units
             .clone()
             .filter_map(|(name, unit)| Some((name, unit.fairness.as_ref()?)))
@@ -139,7 +142,7 @@ impl View {
             extensions.len() + extended.len() + remains.len(),
             backlogs.len() + errors.len(),
         ) {
-            _ if !fairness.is_empty() => FORMAT_UNIT_CHANGES,
+            _ if !fairness.is_empty() || !chains.is_empty() => FORMAT_UNIT_CHANGES,
             _ if !leases.is_empty() => FORMAT_LEASES,
             _ if self.spaces.has(slot, registry.is_some()) => FORMAT_SPACES,
             (0, 0) => FORMAT_FIRST,
@@ -169,6 +172,7 @@ impl View {
             codec::encode_into(&leases, out)?;
         }
         if format >= FORMAT_UNIT_CHANGES {
+            codec::encode_into(&chains, out)?;
             codec::encode_into(&fairness, out)?;
         }
         Ok(())
@@ -227,6 +231,12 @@ impl Units {
         self.entities.restore(live, remains);
         let orphan = || CodecError::Decode("appended state has no unit or timer".to_owned());
         if found >= FORMAT_UNIT_CHANGES {
+            let section: Vec<(String, Chains)>;
+            (section, rest) = codec::decode_prefix(rest)?;
+            for (name, chains) in section {
+                let unit = self.registry.units.get_mut(&name).ok_or_else(orphan)?;
+                Arc::make_mut(unit).chains = chains;
+            }
             let section: Vec<(String, Fairness)>;
             (section, rest) = codec::decode_prefix(rest)?;
             for (name, fairness) in section {

@@ -87,6 +87,36 @@ fn a_reservation_moves_between_partitions_and_an_unconfirmed_hold_expires() {
 }
 
 #[test]
+fn a_chain_of_a_thousand_steps_with_side_messages_finishes() {
+    // The state is a text that gains a letter with each step.
+    let grow = "(func $grow (param $text i32) (param i32) (param $end i32)
+        (i32.store8 (i32.add (local.get $text) (local.get $end)) (i32.const 34))
+        (call $put '' (local.get $text) (i32.add (local.get $end) (i32.const 1))))";
+    let next = format!(
+        "(local.set $i (call $get '')) (if (i32.le_s (local.get $i) (i32.const 1001)) (then
+           (call $grow '\"{}' (local.get $i))
+           (call $send 'thing' 'b' 'side' '1') {}))",
+        "x".repeat(1_001),
+        send(THING)
+    );
+    let script = Script::new("test")
+        .with(grow)
+        .item(
+            "command",
+            "start",
+            &format!("(call $put '' '\"\"') {}", send(THING)),
+        )
+        .item("message", "next", &next)
+        .item("message", "side", RAN)
+        .item("event", "ran", "");
+    let mut grid = Grid::with(&script.build());
+    grid.command(THING, "start", json!({})).done();
+    grid.run_for(60_000);
+    assert_eq!((runs(&grid), grid.status().failed), (1_000, 0));
+    grid.check();
+}
+
+#[test]
 fn a_timer_or_message_that_triggers_itself_ends_with_an_error_and_is_kept() {
     let fan_out = [send("b"), send("c")].concat();
     for (kind, again) in [
@@ -99,7 +129,7 @@ fn a_timer_or_message_that_triggers_itself_ends_with_an_error_and_is_kept() {
         grid.run_for(3_600_000);
         let (status, errors) = (grid.status(), grid.errors("test"));
         assert!(
-            runs(&grid) < CHAIN_MAX as usize && status.failed > 0,
+            runs(&grid) < 2 * CHAIN_MAX as usize && status.failed > 0,
             "{again}: {status:?}"
         );
         assert_eq!((status.messages, status.timers), (0, 0), "{again}");
