@@ -544,6 +544,7 @@ impl Call {
         Ok(quotas::metered(
             (shared, by.caller),
             (quota, original),
+            self.class == CommandClass::Draining,
             work,
         ))
     }

@@ -5,7 +5,7 @@
 
 use futures_util::FutureExt as _;
 
-use super::{Meter, Usage, charge};
+use super::{Meter, UnitQuota, Usage, charge};
 use crate::auth::Caller;
 use crate::calls::{RawRequest, Work};
 use crate::protocol::code::ErrorCode;
@@ -36,14 +36,23 @@ pub enum Quota {
 }
 
 /// Runs a command's work, which has not started yet, within the caller's quotas.
+///
+/// A draining command finishes earlier work. It falls back on a second allowance of `commands`, which no other command can use up.
 pub(crate) fn metered<'a>(
     (shared, caller): (&'a Shared, Caller),
     (quota, raw): (Quota, RawRequest<'a>),
+    is_draining: bool,
     work: Work<'a>,
 ) -> Work<'a> {
     async move {
         // A rejected command is a log entry too, so these two are not refunded once the work has started.
-        let command = charge(shared, caller, Usage::one(Meter::Commands)).await?;
+        let mut one = Usage::one(Meter::Commands);
+        let mut command = charge(shared, caller, one).await;
+        if is_draining && command.is_err() {
+            one.unit = UnitQuota::new("/draining", None);
+            command = charge(shared, caller, one).await;
+        }
+        let command = command?;
         let bytes = raw.json().len().saturating_sub(FREE_BYTES);
         let bytes = charge(shared, caller, Usage::of(Meter::CommandBytes, bytes));
         let bytes = command.settle(bytes.await)?;

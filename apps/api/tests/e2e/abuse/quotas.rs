@@ -233,7 +233,8 @@ async fn commands_drafts_and_pictures_are_limited_and_an_events_staff_keeps_work
     let scan = json!({"event_id": event, "ticket_id": person(7), "seat": "A-1-1"});
     let [door, stranger, writer] =
         [2, 3, 4].map(|n| Visitor::with_role(&grid, (person(n), "bidder"), CAFE_IP));
-    for expected in ["forbidden", "forbidden", EXCEEDED] {
+    // A check-in finishes earlier work, so it has a second allowance.
+    for expected in ["forbidden", "forbidden", "forbidden", "forbidden", EXCEEDED] {
         assert_eq!(stranger.error_code("let_in", scan.clone()).await, expected);
         assert_ne!(door.error_code("let_in", scan.clone()).await, EXCEEDED);
     }
