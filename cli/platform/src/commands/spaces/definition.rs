@@ -149,6 +149,13 @@ impl Settings {
         ] {
             if !given.is_empty() {
                 *list = names(&given.join(","));
+                // Released scripts may use this name for a space's own role, so it is no error.
+                if list.iter().any(|role| role == "service") {
+                    eprintln!(
+                        "warning: the role `service` grants limits, not rights: this admits only tokens with `SPACE:service`. \
+                         Write it that way, or choose another name, such as `backend`"
+                    );
+                }
             }
         }
         Ok(definition)
