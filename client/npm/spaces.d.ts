@@ -81,6 +81,8 @@ export interface Take extends Filter, CallOptions {
   leaseMs?: number;
   /** How long to wait for an entry, up to `Infinity`. A reconnection can add up to 20 s. */
   waitMs?: number;
+  /** With `key` and `leaseMs`: makes an absent entry, as `lock` does. */
+  create?: boolean;
 }
 
 /** A lock or job whose lease renews itself. `value` is that of the take. */

@@ -294,8 +294,8 @@ function checkFilter(filter) {
 
 /** Counts from when its take or renewal was first sent. The grid starts it later, so the holder gives up first. */
 class RenewingLease {
-  /** @param {Space} space @param {Entry} entry @param {number} leaseMs @param {number} sentAt */
-  constructor(space, entry, leaseMs, sentAt) {
+  /** @param {Space} space @param {Entry} entry @param {number} leaseMs @param {number} sentAt @param {number} grantedMs */
+  constructor(space, entry, leaseMs, sentAt, grantedMs) {
     this.key = entry.key;
     this.value = entry.value;
     this.token = entry.version;
@@ -305,6 +305,8 @@ class RenewingLease {
     this._leaseMs = leaseMs;
     this._until = 0;
     this._isFinished = false;
+    /** A lock without a value is deleted when it is released. */
+    this._isEmptyLock = false;
     /** The entry's version after the patches so far, which run in order. */
     this._version = Promise.resolve(entry.version);
     /** @type {ReturnType<typeof setTimeout>[]} */
@@ -312,7 +314,7 @@ class RenewingLease {
     this._loss = new AbortController();
     this.signal = this._loss.signal;
     this._stopListening = space._client.on("status", ({ status }) => status === "closed" && this._lose());
-    this._extend(sentAt);
+    this._extend(sentAt, grantedMs);
   }
 
   get isHeld() {
@@ -328,6 +330,7 @@ class RenewingLease {
 
   /** @type {HeldLease["patch"]} */
   async patch(patch) {
+    this._isEmptyLock = false;
     const before = this._version;
     const written = before.then((ifVersion) => {
       this.check();
@@ -346,16 +349,16 @@ class RenewingLease {
   /** @type {HeldLease["release"]} */
   async release(options) {
     this._finish();
-    await this._space.release(this._entry, options);
+    await (this._isEmptyLock && !options?.delayMs ? this._space.ack(this._entry) : this._space.release(this._entry, options));
   }
 
-  /** @param {number} sentAt */
-  _extend(sentAt) {
-    this._until = sentAt + this._leaseMs * TRUSTED_SHARE;
+  /** @param {number} sentAt @param {number} grantedMs */
+  _extend(sentAt, grantedMs) {
+    this._until = sentAt + grantedMs * TRUSTED_SHARE;
     this._timers.forEach(clearTimeout);
     this._timers = [
       setTimeout(() => this._lose(), Math.max(0, this._until - performance.now())),
-      setTimeout(() => this._renew(), Math.max(0, sentAt + this._leaseMs / RENEWALS_PER_LEASE - performance.now())),
+      setTimeout(() => this._renew(), Math.max(0, sentAt + grantedMs / RENEWALS_PER_LEASE - performance.now())),
     ];
   }
 
@@ -363,9 +366,9 @@ class RenewingLease {
     const sentAt = performance.now();
     try {
       this.check();
-      await this._space.renew(this._entry, { leaseMs: this._leaseMs, signal: this.signal });
+      const grantedMs = await sendRenewal(this._space, this._entry, this._leaseMs, this.signal);
       this.check();
-      this._extend(sentAt);
+      this._extend(sentAt, grantedMs);
     } catch (error) {
       if (this.isHeld && /** @type {SpacegridError} */ (error).code !== "lease_lost") {
         this._timers.push(setTimeout(() => this._renew(), this._leaseMs / 10));
@@ -399,25 +402,30 @@ function leaseLost() {
   return errorOf("lease_lost", "the lease has ended, and another client may hold it: stop this work");
 }
 
-/** Whether a call succeeds. Errors with another code are thrown. @param {Promise<unknown>} call @param {string} code */
-function succeeds(call, code) {
-  return call.then(() => true, (error) => (error.code === code ? false : Promise.reject(error)));
+/**
+ * @param {Space} space @param {Entry} entry @param {number} leaseMs @param {AbortSignal} [signal]
+ * @returns {Promise<number>} The milliseconds that the grid has granted.
+ */
+async function sendRenewal(space, { key, version }, leaseMs, signal) {
+  return (await space._call("space_renew", { key, version, ...toWire({ leaseMs }) }, { signal })).lease_ms ?? leaseMs;
 }
 
 /** Returns null if no entry comes in time, or its lease has already ended. @param {Space} space @param {Take} take */
 async function hold(space, take) {
   const leaseMs = take.leaseMs ?? LEASE_MS;
   let sentAt = performance.now();
+  let grantedMs = leaseMs;
   const entry = await space.take({ ...take, leaseMs });
-  // After a long wait, only a renewal shows how much of the lease is left.
-  if (entry && performance.now() - sentAt >= leaseMs / RENEWALS_PER_LEASE) {
+  // After a long wait, or if the entry expires first, only a renewal shows how much of the lease is left.
+  if (entry && (performance.now() - sentAt >= leaseMs / RENEWALS_PER_LEASE || entry.leased_until === entry.expires_at)) {
     sentAt = performance.now();
-    if (!await succeeds(space.renew(entry, { leaseMs }), "lease_lost") || performance.now() - sentAt >= leaseMs * TRUSTED_SHARE) {
+    grantedMs = await sendRenewal(space, entry, leaseMs).catch((error) => (error.code === "lease_lost" ? 0 : Promise.reject(error)));
+    if (performance.now() - sentAt >= grantedMs * TRUSTED_SHARE) {
       space._client._emit("error", errorOf("lease_lost", "a lease ended before it arrived: if that repeats, lengthen it"));
       return null;
     }
   }
-  return entry && new RenewingLease(space, entry, leaseMs, sentAt);
+  return entry && new RenewingLease(space, entry, leaseMs, sentAt, grantedMs);
 }
 
 /** @param {RenewingLease} job @param {(job: HeldLease) => unknown} handler @param {Required<WorkOptions>["onError"]} onError */
@@ -545,12 +553,12 @@ export class Space {
     const until = performance.now() + (options.waitMs ?? Infinity);
     let lock;
     do {
-      await succeeds(this.write(key, null, { ifVersion: 0, ttlMs: 0, signal: options.signal }), "version_conflict");
-      lock = await hold(this, { ...options, key, waitMs: Math.min(until - performance.now(), WAIT_MS_MAX) });
+      lock = await hold(this, { ...options, key, create: true, waitMs: until - performance.now() });
     } while (!lock && performance.now() < until);
     if (!lock) {
       throw errorOf("deadline_exceeded", "the lock is held by another caller: try again, or pass a longer `waitMs`");
     }
+    lock._isEmptyLock = lock.value === null;
     const report = (/** @type {Error} */ error) => this._client._emit("error", error);
     try {
       const result = await action(lock);

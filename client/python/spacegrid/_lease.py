@@ -36,19 +36,25 @@ class Lease(Generic[T]):
         self._entry = entry
         self._version = entry.version
         self._updating = asyncio.Lock()
-        self._length_s = length_s
-        self._sent_at = sent_at
+        self._requested_s = length_s
+        # A lock without a value is deleted when it is released.
+        self._is_empty_lock = False
+        self._set_term(sent_at, length_s)
         self._pid = os.getpid()
         self._is_finished = False
         self._cause: Error | None = None
         self._renewals: asyncio.Task[None]
+
+    def _set_term(self, sent_at: float, length_s: float) -> None:
+        self._until = sent_at + length_s * TRUSTED_SHARE
+        self._renew_at = sent_at + length_s / RENEWALS_PER_LEASE
 
     @property
     def remaining(self) -> float:
         """The seconds for which the lease is certain without a further renewal."""
         if self._is_finished or self._pid != os.getpid():
             return 0
-        return max(0, self._sent_at + self._length_s * TRUSTED_SHARE - time.monotonic())
+        return max(0, self._until - time.monotonic())
 
     @property
     def is_held(self) -> bool:
@@ -65,6 +71,7 @@ class Lease(Generic[T]):
         """Updates the entry. After another client's write it raises VersionConflict, and the lease goes on."""
         async with self._updating:
             self.check()
+            self._is_empty_lock = False
             self._version = (await self._space.patch(self.key, patch, if_version=self._version)).version
 
     async def ack(self, results: Batch | None = None) -> None:
@@ -79,7 +86,9 @@ class Lease(Generic[T]):
 
     async def release(self, *, delay: Duration = 0) -> None:
         """Returns the entry now. It can be taken again after `delay`."""
-        seconds(delay)
+        if not seconds(delay) and self._is_empty_lock:
+            await self.ack()
+            return
         self._finish()
         await self._space.release(self._entry, delay=delay)
 
@@ -89,16 +98,17 @@ class Lease(Generic[T]):
         self._renewals.cancel()
 
     def _until_renewal_s(self) -> float:
-        return self._sent_at + self._length_s / RENEWALS_PER_LEASE - time.monotonic()
+        return self._renew_at - time.monotonic()
 
     async def _start(self) -> Self | None:
-        """None if the lease has already ended. After a long wait, only a renewal shows how much of it is left."""
-        if self._until_renewal_s() <= 0:
-            self._sent_at = time.monotonic()
+        """None if the lease has already ended."""
+        # After a long wait, or if the entry expires first, only a renewal shows how much of the lease is left.
+        if self._until_renewal_s() <= 0 or self._entry.leased_until == self._entry.expires_at:
+            sent_at = time.monotonic()
             try:
-                await self._space.renew(self._entry, self._length_s)
+                self._set_term(sent_at, await self._space._renew(self._entry, self._requested_s))
             except LeaseLost:
-                self._sent_at = -math.inf
+                self._until = -math.inf
         if not self.is_held:
             LOG.warning("a lease of %s ended before it arrived: if that repeats, lengthen it", self._space.name)
             return None
@@ -113,18 +123,18 @@ class Lease(Generic[T]):
                 async with asyncio.timeout(self.remaining):
                     try:
                         self.check()
-                        await self._space.renew(self._entry, self._length_s)
+                        length_s = await self._space._renew(self._entry, self._requested_s)
                         self.check()
-                        self._sent_at = sent_at
+                        self._set_term(sent_at, length_s)
                     except (LeaseLost, Closed):
                         return
                     except Error as error:
                         self._cause = error
-                        await asyncio.sleep(self._length_s / 10)
+                        await asyncio.sleep(self._requested_s / 10)
         except TimeoutError:
             return
         finally:
-            self._sent_at = -math.inf
+            self._until = -math.inf
 
     @contextlib.asynccontextmanager
     async def _guard(self) -> AsyncIterator[None]:

@@ -6,11 +6,11 @@ import math
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from decimal import Decimal
-from typing import Any, Generic, TypeAlias, TypeVar, cast
+from typing import Any, Generic, TypeAlias, TypeVar
 
 from ._connection import LOG, Connection, Request
 from ._entries import Batch, Entry, Page, Written, parse_entry, parse_time, parse_written
-from ._errors import Closed, Error, LeaseLost, OutcomeUnknown, Rejected, VersionConflict
+from ._errors import Closed, Error, LeaseLost, OutcomeUnknown, Rejected
 from ._lease import Lease
 from ._session import Session, key_or_random
 from ._streams import Feed, LiveCopy, Watch
@@ -142,17 +142,19 @@ class Space(Generic[T]):
         group: str | None = None,
         lease: Duration | None = None,
         wait: Duration = 0,
+        create: bool = False,
         idempotency_key: str | None = None,
     ) -> Entry[T] | None:
         """Takes one matching entry, or returns None after `wait`, which may be `math.inf`.
 
         With `key` or `group` and no `lease`, the entry is removed. Otherwise it is leased, by default for 30 seconds.
+        With `key` and `lease`, `create` makes an absent entry, as `lock` does.
         """
         end = time.monotonic() + seconds(wait)
         # A gateway cannot withdraw a waiting take. Without a lease, a cancelled call would lose the next entry.
         must_ack = lease is None and (key, group) != (None, None) and seconds(wait) > 0
         lease_ms = milliseconds(LEASE_S if must_ack else lease)
-        data = self._data(key=key, prefix=prefix, where=where, group=group, lease_ms=lease_ms)
+        data = self._data(key=key, prefix=prefix, where=where, group=group, lease_ms=lease_ms, create=create or None)
         while True:
             request_key, idempotency_key = key_or_random(idempotency_key), None
             entry = await self._take_once(data, request_key, min(end, time.monotonic() + WAIT_MAX_S))
@@ -210,10 +212,15 @@ class Space(Generic[T]):
         await self._session.command("space_ack", self._data(key=entry.key, version=entry.version), idempotency_key)
 
     async def renew(self, entry: Entry[T], lease: Duration = LEASE_S, *, idempotency_key: str | None = None) -> None:
-        """Makes the lease end `lease` from now, and updates `entry`."""
+        """Makes the lease end `lease` from now, or when the entry expires, and updates `entry`."""
+        await self._renew(entry, lease, idempotency_key)
+
+    async def _renew(self, entry: Entry[T], lease: Duration, idempotency_key: str | None = None) -> float:
+        """Returns the seconds that the grid has granted."""
         data = self._data(key=entry.key, version=entry.version, lease_ms=milliseconds(lease))
         reply = await self._session.command("space_renew", data, idempotency_key)
         entry.version, entry.leased_until = reply["version"], parse_time(reply["leased_until"])
+        return float(reply["lease_ms"]) / 1000 if "lease_ms" in reply else seconds(lease)
 
     async def release(self, entry: Entry[T], *, delay: Duration = 0, idempotency_key: str | None = None) -> None:
         """Returns a leased entry, which can be taken again after `delay`."""
@@ -265,9 +272,8 @@ class Space(Generic[T]):
     async def _acquire(self, key: str, lease: Duration, wait: Duration) -> Lease[T]:
         end = time.monotonic() + seconds(wait)
         while True:
-            with contextlib.suppress(VersionConflict):
-                await self.write(key, cast(T, None), ttl=math.inf, if_version=0)
-            if held := await self._hold(lease, min(max(0, end - time.monotonic()), WAIT_MAX_S), key=key):
+            if held := await self._hold(lease, max(0, end - time.monotonic()), key=key, create=True):
+                held._is_empty_lock = held.value is None
                 return held
             if time.monotonic() >= end:
                 raise TimeoutError(f"the lock {key!r} is held by another caller: try again, or pass a longer `wait`")

@@ -5,6 +5,7 @@
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde::Serialize;
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::replies::Entry;
+use super::replies::{Entry, Incremented};
 use super::requests::{Batch, Options, Take};
 use super::space::Space;
 use crate::code::Code;
@@ -21,8 +22,6 @@ use crate::error::Error;
 
 const LEASE_DEFAULT: Duration = Duration::from_secs(30);
 const RENEWALS_PER_LEASE: u32 = 3;
-/// A waiter recreates a deleted lock after this time.
-const LOCK_WAIT_MAX: Duration = Duration::from_secs(60);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(256);
 const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
 const LEASE_LOST: &str = "lease_lost";
@@ -67,6 +66,8 @@ fn lease_lost() -> Error {
 pub struct Lease<T = Value> {
     space: Space<T>,
     entry: Entry<T>,
+    /// A lock without a value is deleted when it is released.
+    is_empty_lock: Arc<AtomicBool>,
     /// The entry's version after the holder's latest update.
     version: Mutex<u64>,
     state: watch::Sender<State>,
@@ -107,10 +108,27 @@ impl<T> Lease<T> {
         if !self.is_held() {
             return Err(lease_lost());
         }
+        self.is_empty_lock.store(false, Ordering::Relaxed);
         let options = Options::new().if_version(*version);
         let written = self.space.patch_with(&self.entry.key, patch, options);
         *version = written.await?.version;
         Ok(())
+    }
+
+    /// Adds to the value, or to the field at a dotted path. It fails as [`Self::patch`] does.
+    pub async fn increment(&self, field: Option<&str>, by: i64) -> Result<Incremented, Error> {
+        let mut version = self.version.lock().await;
+        if !self.is_held() {
+            return Err(lease_lost());
+        }
+        self.is_empty_lock.store(false, Ordering::Relaxed);
+        let options = Options::new().if_version(*version);
+        let sum = self
+            .space
+            .send_increment(&self.entry.key, field, by, options)
+            .await?;
+        *version = sum.version;
+        Ok(sum)
     }
 
     /// Finishes the job.
@@ -134,6 +152,9 @@ impl<T> Lease<T> {
     /// Returns the entry now. It can be taken again after `delay`.
     pub async fn release_after(&self, delay: Duration) -> Result<(), Error> {
         self.finish()?;
+        if self.is_empty_lock.load(Ordering::Relaxed) && delay.is_zero() {
+            return self.space.ack(&self.entry).await;
+        }
         self.space.release_after(&self.entry, delay).await
     }
 
@@ -161,6 +182,9 @@ impl<T> Lease<T> {
 struct Renewer {
     space: Space<()>,
     entry: Entry<()>,
+    is_empty_lock: Arc<AtomicBool>,
+    requested: Duration,
+    /// Less than requested if the entry expires first.
     length: Duration,
     sent_at: Instant,
 }
@@ -173,8 +197,8 @@ impl Renewer {
     /// Returns whether the grid still had the lease.
     async fn renew(&mut self) -> Result<bool, Error> {
         let sent_at = Instant::now();
-        match Box::pin(self.space.renew(&mut self.entry, self.length)).await {
-            Ok(()) => self.sent_at = sent_at,
+        match Box::pin(self.space.send_renewal(&mut self.entry, self.requested)).await {
+            Ok(length) => (self.sent_at, self.length) = (sent_at, length),
             Err(error) if error.code() == Some(LEASE_LOST) => return Ok(false),
             Err(error) => return Err(error),
         }
@@ -216,7 +240,10 @@ impl Renewer {
         if is_abandoned {
             // The holder may still be at work until it drops the lease. If the release fails, the lease lapses.
             state.closed().await;
-            let _ = self.space.release(&self.entry).await;
+            let _ = match self.is_empty_lock.load(Ordering::Relaxed) {
+                true => self.space.ack(&self.entry).await,
+                false => self.space.release(&self.entry).await,
+            };
         }
     }
 }
@@ -230,15 +257,15 @@ impl<T> Space<T> {
         wait: Duration,
     ) -> Result<Option<Lease>, Error> {
         let (space, started) = (self.with_type::<Value>(), Instant::now());
-        let options = Options::new().if_absent().no_expiry();
         loop {
-            match space.write_with(key, &Value::Null, options).await {
-                Err(error) if error.code() != Some("version_conflict") => return Err(error),
-                _ => {}
-            }
             let left = wait.saturating_sub(started.elapsed());
-            let take = Take::key(key).lease(lease).wait(left.min(LOCK_WAIT_MAX));
+            let mut take = Take::key(key).lease(lease).wait(left);
+            take.creates = true;
             let held = space.hold(take).await?;
+            if let Some(lock) = &held {
+                lock.is_empty_lock
+                    .store(lock.entry.value.is_null(), Ordering::Relaxed);
+            }
             if held.is_some() || started.elapsed() >= wait {
                 return Ok(held);
             }
@@ -292,6 +319,7 @@ impl<T: DeserializeOwned> Space<T> {
         let Some(entry) = Box::pin(self.take(&take)).await? else {
             return Ok(None);
         };
+        let is_empty_lock = Arc::new(AtomicBool::new(false));
         let mut renewer = Renewer {
             space: self.with_type(),
             entry: Entry {
@@ -302,12 +330,15 @@ impl<T: DeserializeOwned> Space<T> {
                 leased_until: None,
                 deliveries: entry.deliveries,
             },
+            is_empty_lock: Arc::clone(&is_empty_lock),
+            requested: length,
             length,
             sent_at,
         };
-        // After a long wait, only a renewal shows how much of the lease is left.
-        let is_granted = Instant::now() < renewer.due_at() || renewer.renew().await?;
-        let state = State::HeldUntil(deadline(renewer.sent_at, length));
+        // After a long wait, or if the entry expires first, only a renewal shows how much of the lease is left.
+        let is_known = Instant::now() < renewer.due_at() && entry.leased_until != entry.expires_at;
+        let is_granted = is_known || renewer.renew().await?;
+        let state = State::HeldUntil(deadline(renewer.sent_at, renewer.length));
         if !is_granted || !state.is_held() {
             tracing::warn!("a lease ended before it arrived: if that repeats, lengthen it");
             return Ok(None);
@@ -318,6 +349,7 @@ impl<T: DeserializeOwned> Space<T> {
             space: self.clone(),
             version: Mutex::new(entry.version),
             entry,
+            is_empty_lock,
             state,
             changes,
         }))

@@ -253,6 +253,7 @@ pub struct Take {
     group: Option<String>,
     pub(super) lease: Option<Duration>,
     pub(super) wait: Duration,
+    pub(super) creates: bool,
 }
 
 impl Take {
@@ -296,6 +297,7 @@ impl Take {
             .optional("key", self.key.as_deref())
             .optional("group", self.group.as_deref())
             .optional("lease_ms", self.lease.map(millis))
+            .optional("create", self.creates.then_some(true))
     }
 }
 

@@ -123,8 +123,18 @@ impl<T> Space<T> {
         by: i64,
         ttl: Option<Duration>,
     ) -> Result<Incremented, Error> {
-        let fields = self.keyed(key).optional("field", field).with("by", by);
-        let fields = fields.optional("ttl_ms", ttl.map(|ttl| millis(ttl).max(1)));
+        let options = ttl.map_or_else(Options::new, |ttl| Options::new().ttl(ttl));
+        self.send_increment(key, field, by, options).await
+    }
+
+    pub(super) async fn send_increment(
+        &self,
+        key: &str,
+        field: Option<&str>,
+        by: i64,
+        options: Options,
+    ) -> Result<Incremented, Error> {
+        let fields = options.add_to(self.keyed(key).optional("field", field).with("by", by));
         self.command("space_increment", fields).await
     }
 
@@ -146,18 +156,28 @@ impl<T> Space<T> {
         Ok(())
     }
 
-    /// Lets the lease end `lease` from now, and updates `entry`.
+    /// Lets the lease end `lease` from now, or when the entry expires, and updates `entry`.
     pub async fn renew(&self, entry: &mut Entry<T>, lease: Duration) -> Result<(), Error> {
+        self.send_renewal(entry, lease).await.map(drop)
+    }
+
+    /// Returns the length that the grid has granted.
+    pub(super) async fn send_renewal(
+        &self,
+        entry: &mut Entry<T>,
+        lease: Duration,
+    ) -> Result<Duration, Error> {
         #[derive(Deserialize)]
         struct Reply {
             version: u64,
             leased_until: Option<String>,
+            lease_ms: Option<u64>,
         }
         let fields = self.leased(entry).with("lease_ms", millis(lease));
         let reply: Reply = self.command("space_renew", fields).await?;
         entry.version = reply.version;
         entry.leased_until = reply.leased_until;
-        Ok(())
+        Ok(reply.lease_ms.map_or(lease, Duration::from_millis))
     }
 
     /// Ends the lease, so that the entry can be taken again.

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use grid_core::{Cursor, PartitionId};
+use grid_core::{Cursor, PartitionId, Timestamp};
 use processing_unit::units::spaces::{
     self, Action, Code, Done, Edit, Found, Permission, Read, Rejection, Space,
 };
@@ -69,7 +69,7 @@ fn cached(shared: &Shared, name: &str) -> Option<(Arc<CachedUnit>, Arc<Space>)> 
 /// A caller who was admitted to a space.
 #[derive(Clone, Debug)]
 pub(crate) struct Access {
-    cached_unit: Arc<CachedUnit>,
+    pub(super) cached_unit: Arc<CachedUnit>,
     /// The cached definition, which may be out of date.
     pub(super) space: Arc<Space>,
     pub(super) caller: spaces::Caller,
@@ -160,6 +160,14 @@ impl Access {
         })
     }
 
+    pub(super) fn command(&self, action: Action) -> spaces::Command {
+        spaces::Command {
+            space: self.space.name.clone(),
+            caller: self.caller.clone(),
+            action,
+        }
+    }
+
     /// Checks, charges, sends and counts a command. `key` is the client's idempotency key.
     pub(super) async fn execute(
         &self,
@@ -167,11 +175,7 @@ impl Access {
         key: Option<&str>,
         action: Action,
     ) -> Result<Done, Failure> {
-        let command = spaces::Command {
-            space: self.space.name.clone(),
-            caller: self.caller.clone(),
-            action,
-        };
+        let command = self.command(action);
         command
             .check()
             .map_err(|rejection| failure_of(rejection, self.caller.roles))?;
@@ -189,13 +193,8 @@ impl Access {
         command: spaces::Command,
     ) -> Result<Done, Failure> {
         let partition = shared.grid.layout.partition_of(command.key());
-        let bytes: usize = match &command.action {
-            Action::One(operation) => bytes_of(operation),
-            Action::Batch(all) => all.iter().map(bytes_of).sum(),
-            Action::Take(_) => 0,
-        };
-        let charged =
-            super::quota::charge(shared, caller, &self.cached_unit, (&command.action, bytes)).await;
+        let bytes: usize = operations_of(&command.action).iter().map(bytes_of).sum();
+        let charged = super::quota::charge(shared, caller, self, (&command.action, bytes)).await;
         let result = match charged {
             Ok(()) => self.send(shared, key, command).await,
             Err(exceeded) => Err(exceeded),
@@ -207,67 +206,92 @@ impl Access {
         result
     }
 
-    async fn send(
+    /// Sends and counts a command, without a charge.
+    pub(super) async fn send(
         &self,
         shared: &Shared,
         key: Option<&str>,
         command: spaces::Command,
     ) -> Result<Done, Failure> {
-        let renewed = match &command.action {
-            Action::One(one) if matches!(one.edit, Edit::Renew { .. }) => {
-                Some(one.key.text.clone())
+        let mut renewed = Vec::new();
+        for (position, one) in operations_of(&command.action).iter().enumerate() {
+            if matches!(one.edit, Edit::Renew { .. }) {
+                renewed.push((position, one.key.text.clone()));
             }
-            _ => None,
-        };
-        let started = Instant::now();
-        let (mut reply, is_replayed) = self.submit(shared, key, command).await?;
-        if is_replayed || started.elapsed() > SLOW_REPLY {
-            reply = Box::pin(self.without_ended_lease(shared, reply, renewed)).await?;
         }
-        self.finish(shared, Kind::Command, reply)
+        let started = Instant::now();
+        let (reply, is_replayed) = self.submit(shared, key, command).await?;
+        let done = self.finish(shared, Kind::Command, reply)?;
+        if is_replayed || started.elapsed() > SLOW_REPLY {
+            return Box::pin(self.without_ended_leases(shared, done, &renewed)).await;
+        }
+        Ok(done)
     }
 
-    /// Replaces a late reply whose lease has ended. `renewed` is the entry's key, if the command was a renewal.
+    /// Corrects a late reply whose leases have ended. `renewed` has the position and the key of each renewal.
     ///
     /// A take then finds nothing. It must not take again, since it may be an attempt that its client has abandoned.
-    async fn without_ended_lease(
+    async fn without_ended_leases(
         &self,
         shared: &Shared,
-        reply: spaces::Reply,
-        renewed: Option<String>,
-    ) -> Result<spaces::Reply, Failure> {
-        let (key, version, until) = match (&reply, &renewed) {
-            (Ok(Done::Taken(entry)), _) if entry.leased_until.is_some() => {
-                (&entry.key, entry.version, entry.leased_until)
-            }
-            (Ok(Done::One(written)), Some(key)) => (key, written.version, written.leased_until),
-            _ => return Ok(reply),
-        };
-        let has_ended = if shared.grid.client.feature_level() < LEVEL_LEASES {
-            until <= Some(now())
-        } else {
-            let action = Action::One(spaces::Operation {
-                key: spaces::Key::new(&self.space.name, key).map_err(Failure::bad_request)?,
-                condition: None,
-                edit: Edit::Confirm { version },
-                delay_ms: None,
-            });
-            let command = spaces::Command {
-                space: self.space.name.clone(),
-                caller: self.caller.clone(),
-                action,
+        mut done: Done,
+        renewed: &[(usize, String)],
+    ) -> Result<Done, Failure> {
+        if let Done::Taken(entry) = &done
+            && entry.leased_until.is_some()
+            && !self
+                .is_held(shared, &entry.key, entry.version, entry.leased_until)
+                .await?
+        {
+            return Ok(Done::Empty { will_retry: false });
+        }
+        for (position, key) in renewed {
+            let (written, is_batch) = match &mut done {
+                Done::One(written) => (Some(written), false),
+                Done::Batch(all) => (all.get_mut(*position), true),
+                _ => (None, false),
             };
-            match self.submit(shared, None, command).await?.0 {
-                Err(rejection) if rejection.code != Code::LeaseLost => return Ok(Err(rejection)),
-                confirmed => confirmed.is_err(),
+            let written =
+                written.ok_or_else(|| Failure::unexpected("a renewal's result was expected"))?;
+            if self
+                .is_held(shared, key, written.version, written.leased_until)
+                .await?
+            {
+                continue;
             }
-        };
-        Ok(match (has_ended, renewed) {
-            (false, _) => reply,
-            (true, None) => Ok(Done::Empty { will_retry: false }),
-            (true, Some(_)) => Err(Code::LeaseLost
-                .with("the lease has ended since this renewal: stop working on the entry")),
-        })
+            if !is_batch {
+                let text = "the lease has ended since this renewal: stop working on the entry";
+                return Err(failure_of(Code::LeaseLost.with(text), self.caller.roles));
+            }
+            // A rejection would deny the batch's other changes.
+            (written.leased_until, written.lease_ms) = (None, Some(0));
+        }
+        Ok(done)
+    }
+
+    /// Whether the entry is leased under `version`. Below `LEVEL_LEASES` no partition can tell, so the lease's stated end decides.
+    pub(super) async fn is_held(
+        &self,
+        shared: &Shared,
+        key: &str,
+        version: u64,
+        until: Option<Timestamp>,
+    ) -> Result<bool, Failure> {
+        if shared.grid.client.feature_level() < LEVEL_LEASES {
+            return Ok(Some(now()) < until);
+        }
+        let command = self.command(Action::One(spaces::Operation {
+            key: spaces::Key::new(&self.space.name, key).map_err(Failure::bad_request)?,
+            condition: None,
+            edit: Edit::Confirm { version },
+            delay_ms: None,
+        }));
+        match self.submit(shared, None, command).await?.0 {
+            Err(rejection) if rejection.code != Code::LeaseLost => {
+                Err(failure_of(rejection, self.caller.roles))
+            }
+            confirmed => Ok(confirmed.is_ok()),
+        }
     }
 
     /// Also returns whether the reply was recorded for an earlier attempt.
@@ -398,6 +422,14 @@ impl Access {
         };
         self.cached_unit.count_call(kind, label);
         result.map_err(|rejection| failure_of(rejection, self.caller.roles))
+    }
+}
+
+pub(super) fn operations_of(action: &Action) -> &[spaces::Operation] {
+    match action {
+        Action::One(operation) => std::slice::from_ref(operation),
+        Action::Batch(all) => all,
+        Action::Take(_) => &[],
     }
 }
 

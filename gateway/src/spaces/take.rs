@@ -4,10 +4,10 @@
 //! [queue](crate::topics::take_queues) of this gateway. All attempts share the idempotency key, and the end of the wait never cancels a
 //! command.
 //!
-//! Takes that wait to lease one key are *ordered*: the gateway's first one registers with the partition, which serves the oldest.
+//! Waiting takes register with a partition, which serves the oldest: see [`Order`].
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -49,6 +49,8 @@ const PEEK_TIMEOUT: Duration = Duration::from_secs(2);
 const PEEK_RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The pause of an ordered take that has yielded a free entry to an older one.
 const YIELD_PAUSE: Duration = Duration::from_millis(10);
+/// A younger take spends no command on registering, since its queue is moving.
+const REGISTER_AFTER: Duration = Duration::from_millis(100);
 /// A shorter wait does not rely on the feed, which may lag behind the caller's own write.
 const FEED_LAG: Duration = Duration::from_secs(1);
 
@@ -89,6 +91,8 @@ struct SpaceTake {
     lease_ms: Option<u64>,
     /// How long to wait for an entry: 0 (the default) to 60000.
     wait_ms: Option<u64>,
+    /// For a lock, with `key` and `lease_ms`: an absent entry is created as null, without an expiry. Needs the right to write.
+    create: Option<bool>,
 }
 
 fn serve(context: CallContext<'_>, (): (), sent: SpaceTake) -> Pending<'_, SpaceFound> {
@@ -137,6 +141,16 @@ enum Attempt {
     Incomplete(Failure),
 }
 
+/// How a waiting take competes with those at other gateways.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Order {
+    Race,
+    /// For the lease of one key: the gateway's first take registers at once.
+    ByArrival,
+    /// Several takes look at once. One that has lost a race registers its gateway for that partition's next entry.
+    ByGateway,
+}
+
 /// One authorised take request.
 struct Taker<'a> {
     shared: &'a Shared,
@@ -150,7 +164,10 @@ struct Taker<'a> {
     lease_ms: Option<u64>,
     wait: Duration,
     arrived: Instant,
-    is_ordered: bool,
+    order: Order,
+    creates: bool,
+    /// Only the first attempt counts towards the quota.
+    is_charged: AtomicBool,
 }
 
 impl<'a> Taker<'a> {
@@ -183,9 +200,24 @@ impl<'a> Taker<'a> {
             .as_ref()
             .map_or_else(|| filter.route(&sent.space), |key| Some(key.id));
         let (sole_partition, partitions) = partitions_of(shared.grid.layout, route);
-        let is_ordered = key.is_some()
-            && sent.lease_ms.is_some()
-            && shared.grid.client.feature_level() >= LEVEL_LEASES;
+        let wait = Duration::from_millis(sent.wait_ms.unwrap_or(0));
+        let (creates, leases_key) = (
+            sent.create == Some(true),
+            key.is_some() && sent.lease_ms.is_some(),
+        );
+        let order = match shared.grid.client.feature_level() >= LEVEL_LEASES {
+            true if leases_key => Order::ByArrival,
+            true if wait >= FEED_LAG => Order::ByGateway,
+            _ => Order::Race,
+        };
+        if creates && order != Order::ByArrival {
+            return Err(Failure::bad_request(match leases_key {
+                true => {
+                    "locks need a newer feature level: upgrade every node, then run `grid upgrade finish`"
+                }
+                false => "`create` needs `key` and `lease_ms`",
+            }));
+        }
         let needs_lease = key.is_none() && sent.group.is_none();
         Ok(Self {
             shared,
@@ -196,9 +228,11 @@ impl<'a> Taker<'a> {
             partitions,
             sole_partition,
             lease_ms: sent.lease_ms.or(needs_lease.then_some(LEASE_MS)),
-            wait: Duration::from_millis(sent.wait_ms.unwrap_or(0)),
+            wait,
             arrived: Instant::now(),
-            is_ordered,
+            order,
+            creates,
+            is_charged: AtomicBool::new(false),
         })
     }
 
@@ -206,7 +240,8 @@ impl<'a> Taker<'a> {
         let access = &self.access;
         serde_json::to_string(&(
             &access.space.name,
-            self.is_ordered,
+            self.order == Order::ByArrival,
+            self.creates,
             &self.key,
             &self.filter,
             &access.caller,
@@ -252,20 +287,25 @@ impl<'a> Taker<'a> {
         if !is_idle && !is_incomplete {
             queue.record_empty_search();
         }
-        let waiter_id = self
-            .is_ordered
-            .then(|| self.shared.edge.rng.unique() as u64);
-        // An ordered take that has not seen the entry taken may have yielded it to a waiter that has gone.
-        let (mut place, mut may_be_free) = (None, self.is_ordered);
+        let is_by_arrival = self.order == Order::ByArrival;
+        let (ticket, mut waiter_id) = (
+            queue.signals.new_ticket(),
+            self.shared.edge.rng.unique() as u64,
+        );
+        if !is_by_arrival {
+            let mut queues = self.shared.hub.take_queues.lock();
+            waiter_id = *queues.gateway_id.get_or_insert(waiter_id);
+        }
+        // A take that has not seen its key leased may have yielded it to a waiter that has gone.
+        let (mut place, mut may_be_free) = (None, is_by_arrival);
         loop {
             let next_turn = async {
-                if self.is_ordered && place.is_none() {
+                if is_by_arrival && place.is_none() {
                     place = Some(queue.first_in_line.lock().await);
                     queue.signals.raise(self.partitions[0]);
-                } else if may_be_free {
-                    sleep(YIELD_PAUSE).await;
                 }
-                self.until_available(&queue, &mut is_incomplete).await
+                self.until_available(&queue, ticket, &mut is_incomplete)
+                    .await
             };
             let turn = tokio::select! {
                 biased;
@@ -276,9 +316,15 @@ impl<'a> Taker<'a> {
                 () = sleep_until(deadline) => break,
                 turn = next_turn => turn?,
             };
-            may_be_free = self.is_ordered && !turn.is_empty();
-            if let Attempt::Final(entry) = self.send_as(waiter_id, turn.partition, true).await? {
+            may_be_free = is_by_arrival && !turn.is_empty();
+            if let Attempt::Final(entry) =
+                self.send_as(Some(waiter_id), turn.partition, true).await?
+            {
                 return Ok(entry);
+            }
+            // The turn is kept meanwhile, or the next taker would ask for the withheld entry at once.
+            if self.order != Order::Race && !turn.is_empty() {
+                sleep(YIELD_PAUSE).await;
             }
         }
         // An abandoned try of this request may be waiting at another gateway. A last command returns the entry that it has
@@ -311,7 +357,9 @@ impl<'a> Taker<'a> {
         };
         Ok(hub.take_queues.lock().find_or_add(name, || {
             let (feed, partitions) = (feed_key(space), self.partitions.iter().copied());
-            let signals = Arc::new(WakeSignals::new(partitions.clone()));
+            let mut signals = WakeSignals::new(partitions.clone());
+            signals.wakes_on_removal = self.creates;
+            let signals = Arc::new(signals);
             let listener: Arc<dyn Listener> = signals.clone();
             let leases =
                 partitions.map(|partition| (partition, hub.partition(partition).keys.lease(feed)));
@@ -323,14 +371,15 @@ impl<'a> Taker<'a> {
         }))
     }
 
-    /// Waits for a turn in a partition that has an entry. An ordered take uses every turn, to register. Cancel safe.
+    /// Waits for a turn in a partition that has an entry, or where the take should register. Cancel safe.
     async fn until_available<'q>(
         &self,
         queue: &'q TakerQueue,
+        ticket: u64,
         is_incomplete: &mut bool,
     ) -> Result<Turn<'q>, Failure> {
         loop {
-            let mut turn = queue.signals.turn().await;
+            let mut turn = queue.signals.turn(ticket).await;
             let partition = turn.partition;
             let peek = async {
                 queue.until_followed(partition).await;
@@ -341,7 +390,14 @@ impl<'a> Taker<'a> {
                 Ok(Ok(Some(_))) => return Ok(turn),
                 Ok(Ok(None)) => {
                     turn.found_empty();
-                    if self.is_ordered {
+                    let registers = match self.order {
+                        Order::Race => false,
+                        Order::ByArrival => true,
+                        Order::ByGateway => {
+                            turn.has_news && self.arrived.elapsed() >= REGISTER_AFTER
+                        }
+                    };
+                    if registers {
                         return Ok(turn);
                     }
                 }
@@ -459,19 +515,29 @@ impl<'a> Taker<'a> {
             let waiter = Waiter {
                 id: waiter_id,
                 waited_ms: waited.as_millis() as u32,
-                remaining_ms: self.wait.saturating_sub(waited).as_millis() as u32,
+                remaining_ms: match self.order {
+                    // A worker takes again when its wait ends.
+                    Order::ByGateway => WAIT_MS_MAX as u32,
+                    _ => self.wait.saturating_sub(waited).as_millis() as u32,
+                },
             };
             let take = Take {
                 source: self.source(partition),
                 lease_ms: self.lease_ms,
                 will_retry,
-                waiter: (self.is_ordered && will_retry).then_some(waiter),
+                waiter: (self.order != Order::Race && will_retry && waited < self.wait)
+                    .then_some(waiter),
             };
-            match self
-                .access
-                .execute(self.shared, self.by.key, Action::Take(take))
-                .await?
-            {
+            let (access, action) = (&self.access, Action::Take(take));
+            let done = match self.is_charged.swap(true, Ordering::Relaxed) {
+                false => access.execute(self.shared, self.by.key, action).await?,
+                true => {
+                    access
+                        .send(self.shared, self.by.key, access.command(action))
+                        .await?
+                }
+            };
+            match done {
                 Done::Taken(entry) => Ok(Attempt::Final(Some(*entry))),
                 Done::Empty { will_retry: false } => Ok(Attempt::Final(None)),
                 Done::Empty { will_retry: true } => Ok(Attempt::Empty),
@@ -482,7 +548,10 @@ impl<'a> Taker<'a> {
 
     fn source(&self, partition: PartitionId) -> Source {
         if let Some(key) = &self.key {
-            return Source::Key(key.clone());
+            return match self.creates {
+                true => Source::Lock(key.clone()),
+                false => Source::Key(key.clone()),
+            };
         }
         let route = self.filter.route(&self.access.space.name);
         Source::Filter {

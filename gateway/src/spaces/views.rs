@@ -135,6 +135,9 @@ pub(super) struct SpaceLease {
     /// After a release: the end of the delay, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     leased_until: Option<String>,
+    /// The length of a renewed lease that is shorter than requested, because the entry expires. In a batch, 0 means that it has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lease_ms: Option<u64>,
 }
 
 impl From<Written> for SpaceLease {
@@ -142,6 +145,7 @@ impl From<Written> for SpaceLease {
         Self {
             version: written.version,
             leased_until: written.leased_until.map(time),
+            lease_ms: written.lease_ms,
         }
     }
 }

@@ -2,7 +2,7 @@
 //! is one such request that waits for an entry. Takers with the same filter and roles share a queue.
 //!
 //! Each entry that becomes available raises one *signal* for its partition, and each signal gives one taker a [`Turn`] to look
-//! there. Only the first taker of a queue waits for a signal; the others wait to become the first.
+//! there. The taker with the lowest *ticket* gets the next turn, so a lost race costs none its place.
 //!
 //! Invariant: while a partition may have an entry, it has an unused signal or a running turn. It starts with one signal, and a turn
 //! leaves one behind unless it has found the partition empty. So no wake-up is lost if a taker fails or disconnects.
@@ -25,6 +25,8 @@ const EMPTY_SEARCH_LIFETIME: Duration = Duration::from_secs(1);
 struct SignalCounts {
     raised: u64,
     used: u64,
+    /// Whether the feed has announced an entry since the latest turn.
+    has_news: bool,
 }
 
 #[derive(Debug, Default)]
@@ -35,19 +37,50 @@ struct State {
     running_turns: usize,
     /// The space was altered or dropped, so new takers need a new queue.
     is_outdated: bool,
+    last_ticket: u64,
+    /// The takers that wait for a turn, by ticket.
+    line: BTreeMap<u64, Arc<Notify>>,
+}
+
+impl State {
+    fn wake_first(&self) {
+        if let Some(first) = self.line.values().next() {
+            first.notify_one();
+        }
+    }
+}
+
+/// Removes a ticket from the line when it is dropped.
+struct InLine<'a>(&'a WakeSignals, u64);
+
+impl Drop for InLine<'_> {
+    fn drop(&mut self) {
+        let mut state = self.0.state.lock();
+        state.line.remove(&self.1);
+        state.wake_first();
+    }
 }
 
 /// The wake-up signals of one queue, counted per partition.
 #[derive(Debug, Default)]
 pub(crate) struct WakeSignals {
     state: Mutex<State>,
-    head_of_queue: AsyncMutex<()>,
-    raised: Notify,
+    /// Set for takers that create an absent entry.
+    pub(crate) wakes_on_removal: bool,
 }
 
 impl WakeSignals {
     pub(crate) fn new(partitions: impl Iterator<Item = PartitionId>) -> Self {
-        let with_one_signal = |partition| (partition, SignalCounts { raised: 1, used: 0 });
+        let with_one_signal = |partition| {
+            (
+                partition,
+                SignalCounts {
+                    raised: 1,
+                    used: 0,
+                    has_news: false,
+                },
+            )
+        };
         let signals = Self::default();
         signals
             .state
@@ -58,20 +91,31 @@ impl WakeSignals {
     }
 
     pub(crate) fn raise(&self, partition: PartitionId) {
-        if let Some(counts) = self.state.lock().partitions.get_mut(&partition) {
+        let mut state = self.state.lock();
+        if let Some(counts) = state.partitions.get_mut(&partition) {
             counts.raised += 1;
-            self.raised.notify_one();
+            counts.has_news = true;
+            state.wake_first();
         }
     }
 
-    /// Waits for a signal, in the order of arrival. Cancel safe.
-    pub(crate) async fn turn(&self) -> Turn<'_> {
-        let _first = self.head_of_queue.lock().await;
+    pub(crate) fn new_ticket(&self) -> u64 {
+        let mut state = self.state.lock();
+        state.last_ticket += 1;
+        state.last_ticket
+    }
+
+    /// Waits for a signal, in the order of the tickets. Cancel safe.
+    pub(crate) async fn turn(&self, ticket: u64) -> Turn<'_> {
+        let woken = Arc::new(Notify::new());
+        self.state.lock().line.insert(ticket, Arc::clone(&woken));
+        let _in_line = InLine(self, ticket);
         loop {
-            if let Some(turn) = self.try_turn() {
+            let is_first = self.state.lock().line.keys().next() == Some(&ticket);
+            if is_first && let Some(turn) = self.try_turn() {
                 return turn;
             }
-            self.raised.notified().await;
+            woken.notified().await;
         }
     }
 
@@ -93,6 +137,7 @@ impl WakeSignals {
             signals: self,
             partition,
             raised_before: counts.raised,
+            has_news: std::mem::take(&mut counts.has_news),
             is_empty: false,
         })
     }
@@ -110,7 +155,9 @@ impl WakeSignals {
 
 impl Listener for WakeSignals {
     fn notify(&self, matched: &Matched<'_>) {
-        if matched.is_inside && matched.change.is_available() {
+        if (matched.is_inside && matched.change.is_available())
+            || (self.wakes_on_removal && !matched.is_inside)
+        {
             self.raise(matched.cursor.partition);
         }
     }
@@ -129,6 +176,8 @@ pub(crate) struct Turn<'a> {
     pub(crate) partition: PartitionId,
     /// The number of signals that were raised before the turn.
     raised_before: u64,
+    /// Whether an entry was announced. If the turn finds none, another taker was faster.
+    pub(crate) has_news: bool,
     is_empty: bool,
 }
 
@@ -154,7 +203,7 @@ impl Drop for Turn<'_> {
             counts.used = counts.used.max(self.raised_before);
         } else if counts.used == counts.raised {
             counts.raised += 1;
-            self.signals.raised.notify_one();
+            state.wake_first();
         }
     }
 }
@@ -163,7 +212,7 @@ impl Drop for Turn<'_> {
 #[derive(Debug)]
 pub(crate) struct TakerQueue {
     pub(crate) signals: Arc<WakeSignals>,
-    /// Takers that lease one key hold this until they are served, so a lost race costs none its place.
+    /// Takers that lease one key hold this until they are served, so only one registers with the partition.
     pub(crate) first_in_line: AsyncMutex<()>,
     /// Keep the space's changes in each partition's filtered feed. Unrelated to the leases of entries.
     leases: BTreeMap<PartitionId, KeyLease>,
@@ -211,6 +260,8 @@ pub(crate) struct TakerQueues {
     queues: BTreeMap<String, Weak<TakerQueue>>,
     /// Ended queues are removed whenever the map has doubled.
     prune_at: usize,
+    /// The random ID under which partitions keep this gateway's place. It outlasts the queues.
+    pub(crate) gateway_id: Option<u64>,
 }
 
 impl TakerQueues {
@@ -250,7 +301,9 @@ mod tests {
         let signals = WakeSignals::new([FIRST].into_iter());
         signals.try_turn().expect("the first look").found_empty();
         assert!(signals.is_idle());
-        let mut takers: Vec<_> = (0..10_000).map(|_| Box::pin(signals.turn())).collect();
+        let mut takers: Vec<_> = (0..10_000)
+            .map(|ticket| Box::pin(signals.turn(ticket)))
+            .collect();
         assert!(
             takers
                 .iter_mut()
@@ -278,6 +331,17 @@ mod tests {
                 .all(|taker| taker.now_or_never().is_none())
         );
         assert!(signals.is_idle());
+    }
+
+    #[test]
+    fn a_taker_that_lost_a_race_keeps_its_place() {
+        let signals = WakeSignals::new([FIRST].into_iter());
+        let lost = signals.turn(1).now_or_never().expect("the first look");
+        let mut younger = Box::pin(signals.turn(2));
+        assert!(younger.as_mut().now_or_never().is_none());
+        drop(lost);
+        assert!(signals.turn(3).now_or_never().is_none());
+        assert!(signals.turn(1).now_or_never().is_some());
     }
 
     #[test]

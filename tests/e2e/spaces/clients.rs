@@ -126,10 +126,15 @@ async fn locks_and_workers(space: &Space) -> Result<(), Error> {
         "lease_lost",
     );
 
+    let third = space.lock("lock", HOUR, HOUR).await?.expect("free");
+    third.release().await?;
+    assert!(!space.delete("lock").await?);
+
     space.write("video", &json!({})).await?;
     let mut copy = space.live_copy(&Filter::prefix("video")).await?;
     let take = Take::key("video");
     let mut worker = Box::pin(space.work(&take, |job| async move {
+        job.increment(Some("step"), 1).await?;
         job.patch(&json!({"mass": 6.022e23})).await
     }));
     while !copy.entries().is_empty() {

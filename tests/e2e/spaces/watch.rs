@@ -129,7 +129,8 @@ async fn a_copy_follows_the_query(grid: &Grid) {
     define(
         grid,
         "list",
-        json!({"definition": {"indexes": [["n"]]}}),
+        // A watch and its resumption need no history.
+        json!({"definition": {"indexes": [["n"]], "history_days": 0}}),
         "create",
     )
     .await;
@@ -242,11 +243,17 @@ async fn takes_find_every_match_and_survive_retries_and_dead_takers(grid: &Grid)
     let leased = retry.next().await;
     retry.send(&lock).await;
     assert_eq!(retry.next().await, leased);
+    let renewal = json!({"op": "renew", "key": "lock", "version": leased["data"]["entry"]["version"], "lease_ms": 600_000});
+    let batch = json!({"type": "space_batch", "key": "renew-once", "data": {"space": "jobs", "operations": [renewal]}});
+    retry.send(&batch).await;
+    assert!(retry.next().await["data"]["results"][0]["leased_until"].is_string());
     let ack =
         json!({"space": "jobs", "key": "lock", "version": leased["data"]["entry"]["version"]});
     grid.post("/v1/space-acks", person(1), ack).await;
     retry.send(&lock).await;
     assert_eq!(retry.next().await["data"].get("entry"), Some(&Value::Null));
+    retry.send(&batch).await;
+    assert_eq!(retry.next().await["data"]["results"][0]["lease_ms"], 0);
 
     write(grid, "jobs", "abandoned", json!(8)).await;
     grid.post(

@@ -81,13 +81,18 @@ impl Header {
             latest,
             not_before,
         };
-        Self { hold, ..self }.outlasting_lease()
+        Self {
+            hold,
+            // The holder was told the lease's end, so a write cannot set an earlier expiry.
+            expires_at: self.expires_at.max(self.leased_until),
+            ..self
+        }
     }
 
     /// An entry that expired during its lease could be created again, and so get a second holder.
-    pub(super) fn outlasting_lease(self) -> Self {
+    pub(super) fn with_lease_capped(self) -> Self {
         Self {
-            expires_at: self.expires_at.max(self.leased_until),
+            leased_until: self.leased_until.min(self.expires_at),
             ..self
         }
     }

@@ -121,7 +121,7 @@ pub struct Take {
     pub lease_ms: Option<u64>,
     /// Whether the gateway may repeat the request under its idempotency key. If so, [`Done::Empty`] is not recorded.
     pub will_retry: bool,
-    /// Makes a take by key yield to those that have waited longer.
+    /// Makes the take yield to those that have waited longer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiter: Option<Waiter>,
 }
@@ -129,11 +129,11 @@ pub struct Take {
 /// A take that waits at a gateway. It states durations, because the gateways' clocks differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Waiter {
-    /// Set once the take is the first at its gateway. The partition then keeps its place.
+    /// Identifies the take or its gateway, once the take is the first there. The partition then keeps its place.
     pub id: Option<u64>,
     /// The time since its arrival.
     pub waited_ms: u32,
-    /// The time until it gives up.
+    /// How long its place is kept.
     pub remaining_ms: u32,
 }
 
@@ -149,12 +149,14 @@ pub enum Source {
         /// Selects the entries.
         filter: Filter,
     },
+    /// One entry, which is created with the value `null` if it is absent. It needs a lease, and also the right to write.
+    Lock(Key),
 }
 
 impl Source {
     const fn key(&self) -> Uuid {
         match self {
-            Self::Key(key) => key.id,
+            Self::Key(key) | Self::Lock(key) => key.id,
             Self::Filter { home, .. } => *home,
         }
     }
@@ -220,7 +222,7 @@ impl Command {
         match &self.action {
             Action::One(operation) => is_new(operation),
             Action::Batch(all) => all.iter().any(is_new),
-            Action::Take(take) => take.waiter.is_some(),
+            Action::Take(take) => take.waiter.is_some() || matches!(take.source, Source::Lock(_)),
         }
     }
 
@@ -246,6 +248,7 @@ impl Command {
             }),
             Action::Take(take) => match (&take.source, take.lease_ms) {
                 (_, Some(lease_ms)) => check_lease(lease_ms),
+                (Source::Lock(_), None) => Err(Code::BadRequest.with("`create` needs `lease_ms`")),
                 (Source::Filter { filter, .. }, None) if filter.route(&self.space).is_none() => {
                     Err(Code::BadRequest.with("a take without a key or a group needs `lease_ms`"))
                 }
@@ -287,6 +290,9 @@ pub struct Written {
     /// See [`Entry::leased_until`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leased_until: Option<Timestamp>,
+    /// The length of a renewed lease, if the entry's expiry has shortened it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lease_ms: Option<u64>,
     /// The sum of an increment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub number: Option<Json>,

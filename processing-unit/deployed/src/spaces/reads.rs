@@ -7,6 +7,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::definition::{ENTRY_TYPE, Permission, Space};
+use super::entry::Key;
 use super::filter::{Filter, Page, PageRow, Plan, prefix_range};
 use super::heap::Heap;
 use super::messages::{Answer, Caller, Found, Query, Read, Source};
@@ -101,7 +102,7 @@ impl Table {
         now: Timestamp,
     ) -> Result<Option<Candidate<'_>>, Rejection> {
         Ok(match source {
-            Source::Key(key) => self
+            Source::Key(key) | Source::Lock(key) => self
                 .get(key.id)
                 .filter(|record| record.is_live(now) && record.header.lease(now).is_none())
                 .map(|record| (&[][..], record)),
@@ -109,6 +110,44 @@ impl Table {
                 (plan, Some(index)) => candidate(&self.heap, index, plan, now),
                 (plan, None) => candidate(&self.heap, &self.keys, plan, now),
             },
+        })
+    }
+
+    /// The key of the entry that a take would create.
+    pub(super) fn absent_lock<'s>(&self, source: &'s Source, now: Timestamp) -> Option<&'s Key> {
+        match source {
+            Source::Lock(key) if self.get(key.id).is_none_or(|record| !record.is_live(now)) => {
+                Some(key)
+            }
+            _ => None,
+        }
+    }
+
+    /// Counts up to `max` entries that can be taken.
+    pub(super) fn count_available(
+        &self,
+        source: &Source,
+        max: usize,
+        now: Timestamp,
+    ) -> Result<usize, Rejection> {
+        let Source::Filter { filter, .. } = source else {
+            let is_free = self.next_to_take(source, now)?.is_some();
+            return Ok(usize::from(
+                is_free || self.absent_lock(source, now).is_some(),
+            ));
+        };
+        let (plan, index) = self.plan(filter)?;
+        let (heap, bounds, available) = (&self.heap, &plan.bounds, Predicate::Available(now));
+        Ok(match index {
+            Some(index) => index
+                .range(heap, bounds, available, false)
+                .take(max)
+                .count(),
+            None => self
+                .keys
+                .range(heap, bounds, available, false)
+                .take(max)
+                .count(),
         })
     }
 
@@ -155,6 +194,9 @@ impl Table {
                         now,
                     ),
                 }))
+            }
+            Read::Peek(source) if self.absent_lock(source, now).is_some() => {
+                Ok(Found::Peek(Some(Vec::new())))
             }
             Read::Peek(source) => {
                 let rank = |(values, record): Candidate<'_>| {

@@ -29,13 +29,15 @@ impl Table {
         bytes_max: u64,
     ) -> Reply {
         command.check()?;
-        if let Action::Take(take) = &command.action
-            && let (Source::Key(key), Some(waiter)) = (&take.source, take.waiter)
-        {
+        if let Action::Take(take) = &command.action {
             admit(space, &command.caller, Permission::Take)?;
+            if matches!(take.source, Source::Lock(_)) {
+                admit(space, &command.caller, Permission::Write)?;
+            }
             let now = work.clock.now;
-            let is_free = self.next_to_take(&take.source, now)?.is_some();
-            if !self.waiters.try_turn(key.id, waiter, is_free, now) {
+            if let Some(waiter) = take.waiter
+                && !self.try_turn(&take.source, waiter, now)?
+            {
                 return Ok(Done::Empty {
                     will_retry: take.will_retry,
                 });
@@ -136,7 +138,7 @@ fn with_hold(
             .header
             .after_write(old, names_version, not_before, now),
         Reason::Released => mutation.header.available_from(not_before, now),
-        Reason::Renewed => mutation.header.outlasting_lease(),
+        Reason::Renewed => mutation.header.with_lease_capped(),
         _ => mutation.header,
     };
     if header.expires_at <= not_before {
@@ -211,6 +213,14 @@ impl Transaction<'_, '_> {
             existed: old.is_some(),
             expires_at: header.and_then(|header| header.expiry()),
             leased_until: header.and_then(|header| header.lease(now)),
+            lease_ms: match (edit, header) {
+                (Edit::Renew { lease_ms, .. }, Some(header))
+                    if header.leased_until < now + *lease_ms =>
+                {
+                    Some(header.leased_until.as_millis() - now.as_millis())
+                }
+                _ => None,
+            },
             number,
         })
     }
@@ -354,8 +364,12 @@ impl Transaction<'_, '_> {
     }
 
     fn take(&mut self, take: &Take) -> Reply {
-        admit(self.space, self.caller, Permission::Take)?;
         let now = self.work.clock.now;
+        if let (Some(key), Some(lease_ms)) =
+            (self.table.absent_lock(&take.source, now), take.lease_ms)
+        {
+            return self.create_lock(key, lease_ms);
+        }
         let Some((_, record)) = self.table.next_to_take(&take.source, now)? else {
             return Ok(Done::Empty {
                 will_retry: take.will_retry,
@@ -372,12 +386,23 @@ impl Transaction<'_, '_> {
                     ..record.header
                 };
                 if self.work.has_leases {
-                    header = header.outlasting_lease();
+                    header = header.with_lease_capped();
                 }
                 Mutation::set_header(record, header, Reason::Leased)
             }
         };
         let entry = mutation.result().unwrap_or(record).entry(now);
+        self.mutations.push(mutation);
+        Ok(Done::Taken(Box::new(entry)))
+    }
+
+    fn create_lock(&mut self, key: &Key, lease_ms: u64) -> Reply {
+        let now = self.work.clock.now;
+        let mut mutation = self.write(key, None, Json::null(), NEVER)?;
+        mutation.header.leased_until = now + lease_ms;
+        mutation.header.deliveries = 1;
+        self.sizes.1 += mutation.result().map_or(0, Record::size);
+        let entry = mutation.header.entry(key.text.clone(), Json::null(), now);
         self.mutations.push(mutation);
         Ok(Done::Taken(Box::new(entry)))
     }

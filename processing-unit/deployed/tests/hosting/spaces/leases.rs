@@ -43,36 +43,89 @@ fn an_acknowledgement_deletes_the_holders_update_but_not_new_work() {
     }
 }
 
-#[test]
-fn the_oldest_waiter_gets_the_lock_unless_it_has_gone() {
-    // A waiter with a higher ID has waited longer.
-    let gets_lock = |grid: &mut Grid, id: u32| {
-        let take = Take {
-            source: Source::Key(key("lock")),
-            lease_ms: Some(1_000),
-            will_retry: true,
-            waiter: Some(Waiter {
-                id: Some(id.into()),
-                waited_ms: 10 * id,
-                remaining_ms: 60_000,
-            }),
-        };
-        matches!(
-            grid.command_as(anyone(), Action::Take(take)).unwrap(),
-            Done::Taken(_)
-        )
+/// A waiter with a higher ID has waited longer.
+fn is_served(grid: &mut Grid, source: &Source, id: u32) -> bool {
+    let take = Take {
+        source: source.clone(),
+        lease_ms: Some(1_000),
+        will_retry: true,
+        waiter: Some(Waiter {
+            id: Some(id.into()),
+            waited_ms: 10 * id,
+            remaining_ms: 60_000,
+        }),
     };
-    let mut grid = Grid::with_space("{}");
+    matches!(
+        grid.command_as(anyone(), Action::Take(take)).unwrap(),
+        Done::Taken(_)
+    )
+}
+
+#[test]
+fn the_oldest_waiter_is_served_unless_it_has_gone() {
+    for source in [Source::Key(key("{g}a")), in_group("{}")] {
+        let mut grid = Grid::with_space("{}");
+        grid.run_for(1_000);
+        assert_eq!(
+            [1, 2, 3].map(|id| is_served(&mut grid, &source, id)),
+            [false; 3]
+        );
+        grid.put("{g}a", "null");
+        grid.check();
+        assert_eq!(
+            [2, 1, 3].map(|id| is_served(&mut grid, &source, id)),
+            [false, false, true]
+        );
+        grid.run_for(1_000);
+        assert!(!is_served(&mut grid, &source, 1));
+        grid.run_for(250);
+        assert!(is_served(&mut grid, &source, 1));
+    }
+}
+
+#[test]
+fn only_one_job_is_withheld_for_an_older_waiter() {
+    let (mut grid, source) = (Grid::with_space("{}"), in_group("{}"));
     grid.run_for(1_000);
-    assert_eq!([1, 2, 3].map(|id| gets_lock(&mut grid, id)), [false; 3]);
-    grid.put("lock", "null");
-    grid.check();
+    assert!(!is_served(&mut grid, &source, 2));
+    grid.put("{g}a", "0");
+    grid.put("{g}b", "0");
     assert_eq!(
-        [2, 1, 3].map(|id| gets_lock(&mut grid, id)),
-        [false, false, true]
+        [1, 1, 2].map(|id| is_served(&mut grid, &source, id)),
+        [true, false, true]
+    );
+}
+
+#[test]
+fn a_lock_exists_only_while_it_is_held() {
+    let (mut grid, source) = (
+        Grid::with_space(r#"{"ttl_ms":500}"#),
+        Source::Lock(key("lock")),
     );
     grid.run_for(1_000);
-    assert!(!gets_lock(&mut grid, 1));
-    grid.run_for(250);
-    assert!(gets_lock(&mut grid, 1));
+    let held = grid.take(source.clone(), Some(1_000)).unwrap();
+    assert_eq!(held.expires_at, None);
+    assert!(!is_served(&mut grid, &source, 2));
+    grid.check();
+    let version = held.version;
+    grid.edit("lock", Edit::Ack { version }).unwrap();
+    assert_eq!(grid.get("lock"), None);
+    assert_eq!(
+        [1, 2].map(|id| is_served(&mut grid, &source, id)),
+        [false, true]
+    );
+}
+
+#[test]
+fn a_renewal_reports_a_lease_that_the_expiry_shortens() {
+    let mut grid = Grid::with_space(r#"{"ttl_ms":500}"#);
+    grid.put("job", "0");
+    let version = grid
+        .take(Source::Key(key("job")), Some(100))
+        .unwrap()
+        .version;
+    for (lease_ms, shortened) in [(200, None), (900, Some(500))] {
+        let renewed = grid.edit("job", Edit::Renew { version, lease_ms }).unwrap();
+        assert_eq!(renewed.lease_ms, shortened);
+    }
 }

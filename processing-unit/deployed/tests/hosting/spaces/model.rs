@@ -108,6 +108,12 @@ struct Stored {
     delayed_until: Option<Timestamp>,
 }
 
+impl Stored {
+    fn lease_until(&mut self, end: Timestamp) {
+        self.leased_until = Some(end.min(self.expires_at.unwrap_or(end)));
+    }
+}
+
 fn text([a, b]: Fields) -> String {
     let present = [("a", a), ("b", b)]
         .into_iter()
@@ -214,7 +220,7 @@ impl Model {
             }
             Verb::SetB(b) => new.fields[1] = b,
             Verb::AddToB => *new.fields[1].get_or_insert(0) += 1,
-            Verb::Renew => new.leased_until = Some(now + 150),
+            Verb::Renew => new.lease_until(now + 150),
             Verb::Release(_) => new.leased_until = None,
         }
         new.delayed_until = new.delayed_until.max(verb.delay_ms().map(|ms| now + ms));
@@ -287,10 +293,10 @@ impl Model {
         if let Some((key, lease_ms)) = expected.zip(lease_ms) {
             let version = self.record_version(key, taken.as_ref().map(|entry| entry.version));
             let stored = self.entries.get_mut(&key).unwrap();
-            (stored.version, stored.leased_until) = (version, Some(grid.now + lease_ms));
+            stored.version = version;
             stored.deliveries += 1;
             stored.held = [version; 2];
-            stored.expires_at = stored.expires_at.map(|end| end.max(grid.now + lease_ms));
+            stored.lease_until(grid.now + lease_ms);
         }
         assert_eq!(taken, expected.map(|key| self.entry(key)));
         self.entries
