@@ -275,6 +275,15 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 25m, exp_samples: [{labels: '{alertname="ErrandsStuck"}', value: 1}]}
 
+  - name: a unit's request that is stuck until an operator answers it
+    interval: 1m
+    input_series:
+      - {series: 'grid_unit_overdue_requests{partition="0", unit="bank", instance="a"}', values: '1x9 0x5'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 3m, exp_samples: []}
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="UnitRequestsOverdue"}', value: 1}]}
+      - {expr: *firing, eval_time: 12m, exp_samples: []}
+
   - name: a unit's timer that fails, a change of leader, and a retry
     interval: 1m
     input_series:

@@ -116,6 +116,14 @@ groups:
           summary: "The background job {{ $labels.name }} fails, hangs or has stopped in {{ $value }} processes."
           description: "`grid doctor` gives the error and the remedy. See operating/operations.md, Background jobs."
 
+      - alert: UnitRequestsOverdue
+        expr: sum by (unit) (max by (unit, partition) (grid_unit_overdue_requests)) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} requests of the unit {{ $labels.unit }} lack a final answer."
+          description: "`grid unit requests {{ $labels.unit }}` lists them. Repair the receiver, or run `grid unit answer`. See operating/operations.md, Doctor's findings."
+
       - alert: UnitTasksFailed
         expr: sum by (unit) (max by (unit, partition) (grid_unit_failed_tasks)) > 0
         for: 1m

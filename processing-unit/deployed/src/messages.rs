@@ -17,7 +17,7 @@ use crate::limits::Limits;
 use crate::names::Address;
 pub use crate::outcome::{Cause, Failure, Outcome, Throttled};
 pub use crate::release::Release;
-use crate::requests::{RequestHeader, Response};
+use crate::requests::{FinalAnswer, ListedRequest, RequestHeader, Response};
 use crate::spaces::{self, Code, Done, EntryChange};
 use crate::status::{
     CopyCursor, CopyPage, Description, EntityDetails, EntitySummary, FailedTask, LogLine, TaskId,
@@ -66,6 +66,8 @@ pub enum Command {
     },
     /// Changes or takes entries of a space.
     Space(spaces::Command),
+    /// Ends a request. The reply is `Found(0)` if the answer waits for the last attempt.
+    Answer(Box<FinalAnswer>),
 }
 
 /// An operator's decision about a failed task.
@@ -102,7 +104,7 @@ impl Command {
             Self::Change(request) => request.action.needs_large_units(),
             Self::Edit { to, .. } => to.is_grouped(),
             Self::Failed { .. } | Self::Resolve { .. } => false,
-            Self::Space(_) => true,
+            Self::Space(_) | Self::Answer(_) => true,
         }
     }
 
@@ -123,6 +125,7 @@ impl Command {
             Self::Change(request) => request.home_keys.first().copied().unwrap_or_default(),
             Self::Failed { home, .. } | Self::Resolve { home, .. } => *home,
             Self::Edit { to, .. } => to.key,
+            Self::Answer(answer) => answer.from.key,
             Self::Space(command) => command.key(),
         }
     }
@@ -312,6 +315,12 @@ pub enum Query {
     Rows { after: (Uuid, String) },
     /// Reads entries of a space.
     Space(spaces::Query),
+    /// A page of a unit's open requests in the partition, in the order of their IDs.
+    Requests {
+        home: Uuid,
+        unit: String,
+        after: Uuid,
+    },
     /// A page of a unit's stored data in the partition, for a dry run.
     Copy {
         home: Uuid,
@@ -330,6 +339,7 @@ impl Query {
             | Self::Describe { home, .. }
             | Self::Logs { home, .. }
             | Self::Entities { home, .. }
+            | Self::Requests { home, .. }
             | Self::Failed { home, .. }
             | Self::Copy { home, .. }
             | Self::Find { home, .. } => *home,
@@ -354,6 +364,7 @@ pub enum Answer {
     Find(Result<Found, Outcome>),
     Rows(Vec<Row>),
     Space(spaces::Answer),
+    Requests(Vec<ListedRequest>),
     Copy(Result<CopyPage, String>),
 }
 

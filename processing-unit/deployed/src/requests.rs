@@ -18,6 +18,11 @@ pub const UNIT_REQUESTS_MAX: usize = 16_384;
 pub const RETRY_PERIOD_MS: u64 = 23 * 3_600_000;
 /// Why a request is not repeated after [`RETRY_PERIOD_MS`].
 pub const KEY_EXPIRED: &str = "after 23 hours the service may have forgotten the key: check its records, then retry or discard this one task";
+/// The longest attempt of a request to a service.
+pub const ATTEMPT_MS_MAX: u64 = 60_000;
+/// The longest wait of an operator's answer: for one attempt, and the commit of its result.
+pub const ANSWER_WAIT_MS: u64 = ATTEMPT_MS_MAX + 5_000;
+pub(crate) const CONTRADICTED: &str = "the receiver's answer contradicts an operator's: check the entity, correct it if needed, then discard this failed task";
 /// The path and query that a handler appends to a service's URL.
 const PATH_BYTES_MAX: usize = 1 << 10;
 
@@ -53,6 +58,36 @@ impl Response {
             Self::Unknown(reason) => ("unknown", text(reason)),
         }])
     }
+}
+
+/// A request's final answer that does not come as the result of its outbox job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FinalAnswer {
+    /// The requesting entity.
+    pub from: Address,
+    /// See [`ListedRequest::id`].
+    pub id: Uuid,
+    /// Never [`Response::Unknown`].
+    pub response: Response,
+    /// The operator's user ID. `None` for the service's own answer, from an attempt that has outlived its job or its leader.
+    pub by: Option<Uuid>,
+}
+
+/// An open request, as operators see it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedRequest {
+    /// A service knows it as the `Idempotency-Key`.
+    pub id: Uuid,
+    /// The requesting entity, as `type/id`.
+    pub entity: String,
+    /// A service's name, or an entity's `type/id`.
+    pub receiver: String,
+    /// The note for the reply handler, as JSON text.
+    pub context: String,
+    /// Whether the entity was sent `unknown`.
+    pub is_overdue: bool,
+    /// Whether an operator's answer waits for the last attempt to end.
+    pub is_answered: bool,
 }
 
 /// The correlation ID and the deadline of a request to an entity.

@@ -58,6 +58,9 @@ pub struct UnitStatus {
     /// The requests to entities and services that wait for their answers.
     #[serde(default, skip_serializing_if = "is_default")]
     pub requests: u64,
+    /// Those among them whose entities were sent `unknown`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub overdue_requests: u64,
     /// By `type/name`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub indexes: BTreeMap<String, IndexStatus>,
@@ -127,6 +130,7 @@ impl UnitStatus {
         self.unmigrated_rows += other.unmigrated_rows;
         self.deleting += other.deleting;
         self.requests += other.requests;
+        self.overdue_requests += other.overdue_requests;
         self.is_space |= other.is_space;
         self.leased += other.leased;
         for (name, index) in &other.indexes {

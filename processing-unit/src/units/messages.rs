@@ -59,6 +59,7 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         match self {
             Self::Call(call) if !call.claims.is_empty() => LEVEL_UNIT_CHANGES,
+            Self::Answer(_) => LEVEL_UNIT_CHANGES,
             Self::Space(command) if command.needs_leases() => LEVEL_LEASES,
             Self::Space(_) => LEVEL_SPACES,
             _ if self.needs_spaces() => LEVEL_SPACES,

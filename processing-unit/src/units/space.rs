@@ -192,6 +192,12 @@ impl UnitsSpace {
         self.0.service_url(request)
     }
 
+    /// See [`Units::awaits_answer`].
+    #[must_use]
+    pub fn awaits_answer(&self, request: &ServiceRequest) -> bool {
+        self.0.awaits_answer(request)
+    }
+
     /// See [`Units::releases`].
     pub fn releases(&self) -> impl Iterator<Item = (u64, &Release)> {
         self.0.releases()

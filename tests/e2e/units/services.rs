@@ -1,4 +1,4 @@
-//! A unit's request goes through the outbox, while an operator repairs its service's secret.
+//! A unit's request goes through the outbox, while an operator repairs its service's secret or answers in its place.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -75,5 +75,17 @@ async fn a_request_gets_its_late_answer_once_the_secret_is_corrected() {
     std::fs::write(&headers, "X-Key: right").expect("written");
     assert_eq!(await_status(&grid, &order, "ok").await["late"], true);
     jobs::await_repaired(|arguments| grid.run(arguments), "unit_requests").await;
+
+    std::fs::write(&headers, "X-Key: wrong").expect("written");
+    let (order, input) = (
+        "features/order/stuck",
+        r#"{"amount":5,"timeout_ms":3600000}"#,
+    );
+    grid.run(&["call", order, "pay", "--with", input]).done();
+    let open = grid.run(&["unit", "requests", "features"]).json;
+    let id = open["items"][0]["id"].as_str().expect("an open request");
+    grid.run(&["unit", "answer", order, id, "--rejected=declined", "--yes"])
+        .done();
+    await_status(&grid, order, "rejected").await;
     grid.stop().await;
 }

@@ -19,7 +19,7 @@ use gateway::admin::elastic::{DriverBody, PlacementBody, ScaleBody};
 use gateway::admin::members::{MemberBody, ReplicasBody};
 use gateway::admin::operate::Target;
 use gateway::admin::operators::NewOperator;
-use gateway::admin::units::{changes, limits, repairs, spaces};
+use gateway::admin::units::{changes, limits, repairs, requests, spaces};
 use gateway::auth::Grant;
 use gateway::protocol::shape::checked_text;
 use gateway::protocol::unknown_fields::{self, Strictness};
@@ -116,6 +116,7 @@ pub(crate) const BODIES: [(&str, Decoder); 39] = [
     ("placement", parse::<PlacementBody>),
     ("unit_edit", parse::<repairs::EditRequest>),
     ("unit_resolve", parse::<repairs::ResolveRequest>),
+    ("unit_answer", parse::<requests::AnswerRequest>),
     ("unit_change", parse::<changes::Options>),
     ("unit_limits", parse::<limits::LimitsRequest>),
     ("space_change", parse::<spaces::SpaceChange>),

@@ -19,6 +19,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     for unit in &listing.units {
         let first = findings.len();
         findings.extend(failed_tasks(unit));
+        findings.extend(overdue_requests(unit));
         findings.extend(blocked_receivers(unit));
         findings.extend(near_limit(unit));
         findings.extend(entity_near_limit(unit));
@@ -88,6 +89,23 @@ fn failed_tasks(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
         evidence: Vec::new(),
         action: format!(
             "`grid unit failed {name}` lists them; deploy a fix, or repair the entity and run `grid unit retry {name}` or `grid unit discard {name}`"
+        ),
+    })
+}
+
+fn overdue_requests(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
+    let name = &status.unit;
+    (status.overdue_requests > 0).then(|| Finding {
+        code: "unit_requests_overdue",
+        severity: Severity::Warning,
+        subject: format!("unit {name}"),
+        cause: format!(
+            "{} of its requests have timed out or were dropped, and still lack a final answer",
+            with_commas(status.overdue_requests)
+        ),
+        evidence: Vec::new(),
+        action: format!(
+            "see `grid unit requests {name}` and `grid outbox list`; repair the receiver, or check its records and use `grid unit answer`"
         ),
     })
 }
@@ -338,6 +356,12 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn an_overdue_request_is_reported() {
+        let observed = with_unit(|unit| unit.status.overdue_requests = 1);
+        by_code(&observed, "unit_requests_overdue");
     }
 
     #[test]

@@ -136,6 +136,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count grid_unit_timers [each partition unit] "pending timers"
             Gauge Count grid_unit_waiting_messages [each partition unit] "received messages that wait for their handler"
             Gauge Count grid_unit_failed_tasks [each partition unit] "failed timers, messages and webhooks; they wait for a deployment or an operator"
+            Gauge Count grid_unit_overdue_requests [each partition unit] "requests that got `unknown`, and still lack a final answer"
             Gauge Count grid_unit_waiting_webhooks [each partition unit] "undelivered webhooks"
             Gauge Bytes grid_unit_budget_bytes [each partition unit] "the limit of `grid_unit_bytes`, which `grid unit limits` sets"
             Gauge Count grid_unit_unmigrated_rows [each partition unit] "rows that still need a row migration"

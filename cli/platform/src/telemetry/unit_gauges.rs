@@ -77,6 +77,7 @@ fn publish_unit(partition: PartitionId, status: &UnitStatus) {
     set("grid_unit_budget_bytes", status.limits.unit_bytes());
     set("grid_unit_unmigrated_rows", status.unmigrated_rows);
     set("grid_unit_deleting_rows", status.deleting);
+    set("grid_unit_overdue_requests", status.overdue_requests);
     set("grid_unit_open_requests", status.requests);
     set(
         "grid_unit_unfilled_indexes",

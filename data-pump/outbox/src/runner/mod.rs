@@ -5,6 +5,7 @@
 
 mod batched_results;
 pub(crate) mod health;
+mod late_answers;
 pub(crate) mod progress;
 mod queues;
 pub(crate) mod schedule;
@@ -23,8 +24,9 @@ use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::restore::is_staging_id;
 use grid_core::{PartitionId, Timestamp};
+use processing_unit::jobs::{decode_result, encode_result};
 use processing_unit::messages::{Task, decode_task};
-use processing_unit::units::requests::service_receiver;
+use processing_unit::units::requests::{ServiceResult, service_receiver};
 use processing_unit::{Platform, UnitKind};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -249,6 +251,12 @@ async fn simulate(
     let number = job.number;
     let update = match outbox.runner.simulate(&job.body, &outbox.pages_url) {
         Some(result) => JobUpdate::Done { number, result },
+        // A dropped request would stay open, and fill its service's quota.
+        None if matches!(decode_task(&job.body), Some(Task::UnitRequest(_))) => {
+            let reason = "a staging copy sends no requests".to_owned();
+            let result = encode_result(&ServiceResult::NotSent(reason));
+            JobUpdate::Done { number, result }
+        }
         None => JobUpdate::Drop { number },
     };
     let is_committed = commit_update(client, partition, update).await;
@@ -285,11 +293,11 @@ async fn attempt(
     };
     let task = decode_task(&job.body);
     let is_probe = matches!(&task, Some(Task::UnitRequest(request)) if !request.may_send);
-    let step = match task {
+    let step = match &task {
         Some(Task::UnitRequest(request)) => {
-            catching_panic(running.send_request(outbox.kind, &request)).await
+            catching_panic(running.send_request(outbox.kind, request)).await
         }
-        Some(Task::UnitWebhook(job)) => match running.with_current_url(outbox.kind, &job) {
+        Some(Task::UnitWebhook(job)) => match running.with_current_url(outbox.kind, job) {
             Some(webhook) => catching_panic(running.deliver_webhook(&webhook)).await,
             None => Step::Busy,
         },
@@ -299,6 +307,12 @@ async fn attempt(
     if let Some(reporter) = reporter.filter(|_| !(is_probe && matches!(step, Step::Done(_)))) {
         health::report(&reporter, &step);
     }
+    let service_result = match (&task, &step) {
+        (Some(Task::UnitRequest(request)), Step::Done(result)) => {
+            decode_result::<ServiceResult>(Some(result.as_slice())).map(|result| (request, result))
+        }
+        _ => None,
+    };
     let job_state = count_rejection(job_state, &step);
     let is_batched = matches!(step, Step::DoneBatched(_));
     let next_attempt = |job_state, pause, error| {
@@ -338,7 +352,12 @@ async fn attempt(
     if is_batched && batch.try_queue(partition, &update) {
         return next_attempt(JobState::default(), RECHECK_AFTER, ErrorUpdate::Clear);
     }
-    match commit_update(client, partition, update).await {
+    let is_committed = commit_update(client, partition, update).await;
+    if let Some((request, ServiceResult::Answered(answer))) = service_result {
+        let late = late_answers::commit_if_missed(client, outbox.kind, partition, request, answer);
+        Box::pin(late).await;
+    }
+    match is_committed {
         true => None,
         false => failed(
             None,

@@ -22,7 +22,7 @@ use http_body_util::Full;
 use parking_lot::Mutex;
 use processing_unit::jobs::encode_result;
 use processing_unit::units::requests::{
-    KEY_EXPIRED, RETRY_PERIOD_MS, ServiceRequest, ServiceResult,
+    ATTEMPT_MS_MAX, KEY_EXPIRED, RETRY_PERIOD_MS, ServiceRequest, ServiceResult,
 };
 use tokio_rustls::TlsConnector;
 
@@ -31,9 +31,8 @@ use crate::webhooks::connection::{Stream, connect, exchange};
 use crate::webhooks::receivers::{AddressGuard, Receiver};
 use responses::Retry;
 
-/// An attempt may take the request's timeout, doubled for each failure, within these bounds.
+/// An attempt may take the request's timeout, doubled for each failure, from this up to [`ATTEMPT_MS_MAX`].
 const ATTEMPT_MS_MIN: u64 = 1_000;
-const ATTEMPT_MS_MAX: u64 = 60_000;
 /// The pause after the first failure. It doubles with each further one.
 const PAUSE: Duration = Duration::from_millis(250);
 const PAUSE_MAX: Duration = Duration::from_secs(60);

@@ -78,11 +78,15 @@ pub(super) fn classify(
                 "redirects are not followed: deploy with the final URL",
             ));
         }
-        401 | 403 | 407 => ": check the origin and the headers_file in [services]",
+        403 => {
+            ": check the origin and the headers_file in [services]; if it has declined the request, use `grid unit answer`"
+        }
+        409 => ": if it has declined the request, use `grid unit answer`",
+        401 | 407 => ": check the origin and the headers_file in [services]",
         // A 404 is a rejection only if the unit chose the path and the body is JSON or empty. Otherwise the URL is probably wrong.
         404 if route.path.is_empty() || json.is_err() => ": check its URL",
         405 => ": check its URL",
-        408 | 409 | 421 | 425 | 429 | ..200 | 500.. => "",
+        408 | 421 | 425 | 429 | ..200 | 500.. => "",
         code => return Ok(ServiceResult::Answered(rejection(code, text))),
     };
     Err(Retry {

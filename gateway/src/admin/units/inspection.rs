@@ -60,7 +60,10 @@ pub(super) async fn resolve_address(
     Ok(if is_grouped { grouped } else { ungrouped })
 }
 
-fn parameters<const N: usize>(uri: &Uri, names: [&str; N]) -> Result<[Option<String>; N], Failure> {
+pub(super) fn parameters<const N: usize>(
+    uri: &Uri,
+    names: [&str; N],
+) -> Result<[Option<String>; N], Failure> {
     let pairs = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
     let mut given: BTreeMap<_, _> = pairs.into_owned().collect();
     let values = names.map(|name| given.remove(name));
@@ -73,12 +76,16 @@ fn parameters<const N: usize>(uri: &Uri, names: [&str; N]) -> Result<[Option<Str
     }
 }
 
-fn bad_cursor() -> Failure {
+pub(super) fn bad_cursor() -> Failure {
     Failure::bad_request("`after` takes the `next` of the previous page")
 }
 
 /// Cuts the partitions' sorted items to one page.
-fn page<T>(mut items: Vec<T>, unreachable: Vec<u32>, cursor: impl Fn(&T) -> String) -> Page<T> {
+pub(super) fn page<T>(
+    mut items: Vec<T>,
+    unreachable: Vec<u32>,
+    cursor: impl Fn(&T) -> String,
+) -> Page<T> {
     items.truncate(PAGE_ITEMS_MAX);
     let next = items.get(PAGE_ITEMS_MAX - 1).map(cursor);
     Page {

@@ -7,6 +7,7 @@ pub mod changes;
 mod inspection;
 pub mod limits;
 pub mod repairs;
+pub mod requests;
 pub mod spaces;
 
 use std::collections::BTreeMap;
@@ -44,6 +45,8 @@ pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
         .export("/units/{unit}/entities", inspection::entities)
         .export("/units/{unit}/entity", inspection::entity)
         .export("/units/{unit}/failed", inspection::failed)
+        .export("/units/{unit}/requests", requests::list)
+        .change("/units/{unit}/requests", requests::answer)
         .change("/units/{unit}/entities/{action}", repairs::edit)
         .change("/units/{unit}/failed/{action}", repairs::resolve)
         .change("/units/{unit}/{action}", changes::change)

@@ -63,7 +63,7 @@ struct TaskName {
     task: TaskId,
 }
 
-fn parse(label: &str, text: &str, bytes_max: usize) -> Result<Json, Failure> {
+pub(super) fn parse(label: &str, text: &str, bytes_max: usize) -> Result<Json, Failure> {
     Json::parse(text.as_bytes(), bytes_max)
         .map_err(|reason| Failure::bad_request(format!("the {label} {reason}")))
 }
@@ -111,7 +111,7 @@ async fn check_repair(
 }
 
 /// Returns the number of entities or tasks that the command has found.
-async fn run(
+pub(super) async fn run(
     shared: &Shared,
     operator: &AuthenticatedCaller,
     command: Command,

@@ -48,6 +48,8 @@ pub(super) enum Payload {
     Reply(Arc<ReplyTask>),
     /// A request whose attempts have ended without a usable answer.
     Service(Arc<ServiceRequest>),
+    /// Reports that an operator's answer differs from the receiver's. It never runs.
+    Contradiction(Arc<ReplyTask>),
 }
 
 /// A call of a reply handler.
@@ -69,7 +71,7 @@ impl Payload {
         match self {
             Self::Message(received) | Self::Request(received, _) => &received.message.to,
             Self::Webhook(webhook) => &webhook.from,
-            Self::Reply(reply) => &reply.to,
+            Self::Reply(reply) | Self::Contradiction(reply) => &reply.to,
             Self::Service(request) => &request.from,
         }
     }
@@ -79,7 +81,7 @@ impl Payload {
             Self::Message(received) | Self::Request(received, _) => received.message.to.key,
             Self::Webhook(webhook) => webhook_receiver(&webhook.from.unit, &webhook.name),
             // These block no sender. New requests wait instead.
-            Self::Reply(_) | Self::Service(_) => Uuid::nil(),
+            Self::Reply(_) | Self::Service(_) | Self::Contradiction(_) => Uuid::nil(),
         }
     }
 
@@ -87,7 +89,7 @@ impl Payload {
         match self {
             Self::Message(received) | Self::Request(received, _) => &received.message.input,
             Self::Webhook(webhook) => &webhook.data,
-            Self::Reply(reply) => &reply.input,
+            Self::Reply(reply) | Self::Contradiction(reply) => &reply.input,
             Self::Service(request) => &request.input,
         }
     }
@@ -100,7 +102,7 @@ impl Payload {
             }
             Self::Webhook(webhook) => Some(&mut Arc::make_mut(webhook).data),
             Self::Reply(reply) => Some(&mut Arc::make_mut(reply).input),
-            Self::Service(_) => None,
+            Self::Service(_) | Self::Contradiction(_) => None,
         }
     }
 
@@ -118,7 +120,9 @@ impl Payload {
                 Some(message.from.local_name()),
             ),
             Self::Webhook(webhook) => (Kind::Webhook, &webhook.name, None),
-            Self::Reply(reply) => (Kind::Reply, &reply.name, reply.sender.clone()),
+            Self::Reply(reply) | Self::Contradiction(reply) => {
+                (Kind::Reply, &reply.name, reply.sender.clone())
+            }
             Self::Service(request) => (Kind::Service, &request.service, None),
         };
         (kind, name, sender, self.input())

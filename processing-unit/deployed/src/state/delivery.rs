@@ -19,7 +19,9 @@ use crate::limits::CHAIN_MAX;
 use crate::messages::{
     Notice, NoticeBody, Outcome, Resolution, UnitMessage, Webhook, WebhookResult,
 };
-use crate::requests::{KEY_EXPIRED, RETRY_PERIOD_MS, RequestHeader, Response, ServiceRequest};
+use crate::requests::{
+    CONTRADICTED, KEY_EXPIRED, RETRY_PERIOD_MS, RequestHeader, Response, ServiceRequest,
+};
 use crate::runtime::Inputs;
 
 /// Below `LEVEL_FAULT_ISOLATION`: after this many pauses in which the message quota has stayed full, messages that need it count as failed.
@@ -147,8 +149,11 @@ impl UnitContext<'_> {
     pub(super) fn release(&mut self, task: &BacklogTask) {
         self.unit.backlog.release(task);
         match &task.payload {
-            Payload::Service(request) => self.unit.requests.close(request.key),
-            Payload::Reply(_) => {}
+            Payload::Service(request) if !self.entry.has_unit_changes() => {
+                self.unit.requests.close(request.key);
+            }
+            // A discarded request stays open, because its entity still waits for the final answer.
+            Payload::Service(_) | Payload::Reply(_) | Payload::Contradiction(_) => {}
             _ if !task.is_blocking => {}
             Payload::Message(received) | Payload::Request(received, _) => {
                 self.notify_sender(
@@ -324,6 +329,7 @@ impl UnitContext<'_> {
         if let Err(reason) = retried.and_then(|()| self.retry(failed.clone(), is_bulk)) {
             let error = match &failed.payload {
                 Payload::Service(request) => TaskError::new(now, &request.failure(reason)),
+                Payload::Contradiction(_) => error,
                 _ => TaskError::new(now, reason),
             };
             self.unit.backlog.fail(failed, error);
@@ -335,6 +341,7 @@ impl UnitContext<'_> {
     fn retry(&mut self, mut task: BacklogTask, is_bulk: bool) -> Result<(), &'static str> {
         let now = self.entry.now();
         let channel = match &mut task.payload {
+            Payload::Contradiction(_) => return Err(CONTRADICTED),
             Payload::Message(received) | Payload::Request(received, _) => {
                 Arc::make_mut(&mut received.message).allowance = CHAIN_MAX;
                 received.channel()

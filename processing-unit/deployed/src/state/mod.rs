@@ -121,6 +121,7 @@ impl Units {
         let reply = match command {
             Command::Call(call) => Reply::Called(self.call(entry, call)),
             Command::Space(command) => Reply::Space(self.call_space(entry, &command)),
+            Command::Answer(answer) => self.answer_request(entry, &answer),
             Command::Change(request) => self.begin_change(entry, *request),
             Command::Failed { unit, discard, .. } => {
                 let found = self.with_unit(entry, &unit, |context| {

@@ -233,6 +233,9 @@ impl Units {
                 self.capture_copy(unit, from.as_ref())
                     .and_then(|read| read()),
             ),
+            Query::Requests { unit, after, .. } => {
+                Answer::Requests(self.list_requests(unit, *after))
+            }
             Query::Rows { after } => Answer::Rows(self.rows_after(after)),
             Query::Failed { unit, first, .. } => Answer::Failed(self.list_failed(unit, first)),
         }
@@ -359,6 +362,7 @@ impl Units {
             unmigrated_rows: summary.unconverted,
             deleting: summary.deleted_rows,
             requests: unit.requests.count(),
+            overdue_requests: unit.requests.overdue_count(),
             indexes: index_status(unit, summary),
             largest_partition_bytes: 0,
             largest_entity_bytes: largest.as_ref().map_or(0, |(_, bytes)| *bytes),

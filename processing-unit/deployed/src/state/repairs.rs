@@ -147,7 +147,12 @@ impl UnitContext<'_> {
         self.emit_audit_event(address, name, &fields);
     }
 
-    fn emit_audit_event(&mut self, address: &Address, name: &str, fields: &[(&str, Json)]) {
+    pub(super) fn emit_audit_event(
+        &mut self,
+        address: &Address,
+        name: &str,
+        fields: &[(&str, Json)],
+    ) {
         self.entry.emit(Change::Event(Event {
             of: address.clone(),
             name: name.to_owned(),

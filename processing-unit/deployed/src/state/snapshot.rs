@@ -20,7 +20,7 @@ use super::entities::SlotEntities;
 use super::fairness::Fairness;
 use super::quotas::Quotas;
 use super::registry::{Maintenance, Registry};
-use super::requests::Requests;
+use super::requests::{ManualAnswers, Requests};
 use super::versions::Catalog;
 use crate::limits::Limits;
 use crate::names::Address;
@@ -121,6 +121,11 @@ impl View {
             .clone()
             .filter_map(|(name, unit)| Some((name, unit.fairness.as_ref()?)))
             .collect();
+        let answers: Vec<_> = units
+            .clone()
+            .map(|(name, unit)| (name, &unit.requests.manual))
+            .filter(|(_, answers)| !answers.is_empty())
+            .collect();
         let extensions: Vec<_> = units
             .filter_map(|(name, unit)| {
                 Some((
@@ -174,6 +179,7 @@ impl View {
         if format >= FORMAT_UNIT_CHANGES {
             codec::encode_into(&chains, out)?;
             codec::encode_into(&fairness, out)?;
+            codec::encode_into(&answers, out)?;
         }
         Ok(())
     }
@@ -246,6 +252,14 @@ impl Units {
         }
         self.restore_added_fields(backlog_section, extensions)
             .ok_or_else(orphan)?;
+        if found >= FORMAT_UNIT_CHANGES {
+            let section: Vec<(String, ManualAnswers)>;
+            (section, rest) = codec::decode_prefix(rest)?;
+            for (name, answers) in section {
+                let unit = self.registry.units.get_mut(&name).ok_or_else(orphan)?;
+                Arc::make_mut(unit).requests.manual = answers;
+            }
+        }
         self.schedule();
         Ok(rest)
     }

@@ -3,12 +3,15 @@
 use std::sync::Arc;
 
 use deployed_units::requests::{
-    OPEN_REQUESTS_MAX, RETRY_PERIOD_MS, Response, Route, ServiceRequest, ServiceResult,
+    ANSWER_WAIT_MS, FinalAnswer, OPEN_REQUESTS_MAX, RETRY_PERIOD_MS, Response, Route,
+    ServiceRequest, ServiceResult,
 };
 use deployed_units::{
-    Action, Address, Change, Command, Edit, Json, Kind, Outcome, Resolution, module,
+    Action, Address, Answer, Change, Command, Edit, Json, Kind, Outcome, Query, Reply, Resolution,
+    module,
 };
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use crate::grid::{Expect as _, Grid, USER};
 
@@ -223,7 +226,143 @@ fn a_failed_request_is_repeated_under_its_key_and_after_a_day_only_by_name() {
     finish_service_request(&mut grid, &ServiceResult::Dropped);
     assert_order(&grid, "unknown", 3, false);
     assert_eq!(events(&mut grid, "grid.task_discarded").len(), 1);
-    assert_eq!((grid.status().requests, grid.status().failed), (0, 0));
+    deploy(&mut grid, URL);
+    assert!(grid.service_requests.is_empty());
+    assert_eq!(
+        (grid.status().overdue_requests, grid.status().failed),
+        (1, 0)
+    );
+}
+
+fn answer(grid: &mut Grid, entity: &str, id: Uuid, response: Response, by: Option<Uuid>) -> Reply {
+    let from = Address::parse(entity).unwrap();
+    let reply = grid.send(&Command::Answer(Box::new(FinalAnswer {
+        from,
+        id,
+        response,
+        by,
+    })));
+    grid.check();
+    grid.run_for(10);
+    reply
+}
+
+fn answer_not_done(grid: &mut Grid, entity: &str, id: Uuid) -> Reply {
+    answer(
+        grid,
+        entity,
+        id,
+        Response::NotDone("checked".to_owned()),
+        Some(USER),
+    )
+}
+
+#[test]
+fn an_operators_answer_races_the_services_and_the_handler_gets_one_of_them() {
+    let mut grid = new_grid();
+    // The steps, the handler's final answer, and whether a contradiction is reported.
+    for (steps, outcome, is_reported) in [
+        ("charged refused", "ok", false),
+        ("pending refused charged", "ok", true),
+        ("pending failed", "not_done", false),
+        ("pending wait charged", "not_done", true),
+        ("pending wait declined", "not_done", false),
+        ("pending wait failed late late", "not_done", true),
+        ("failed closed refused", "not_done", false),
+        ("dropped pending wait", "not_done", false),
+        ("dropped late refused", "ok", false),
+        ("pending dropped late", "ok", true),
+        ("late charged", "ok", false),
+    ] {
+        let request = send_payment(&mut grid);
+        grid.run_for(1_000);
+        let answers = grid.stored(ORDER, "")["answers"].as_u64().unwrap();
+        for step in steps.split(' ') {
+            run_race_step(&mut grid, &request, step);
+        }
+        // A deployment retries all failed tasks.
+        deploy(&mut grid, URL);
+        grid.run_for(ANSWER_WAIT_MS);
+        assert_order(&grid, outcome, u32::try_from(answers).unwrap() + 1, true);
+        assert_eq!(
+            (grid.status().requests, grid.service_requests.len()),
+            (0, 0),
+            "{steps}"
+        );
+        assert_eq!(grid.status().failed, u64::from(is_reported), "{steps}");
+        let reports = events(&mut grid, "grid.answer_contradicted");
+        assert_eq!(reports.len(), usize::from(is_reported), "{steps}");
+        if is_reported {
+            resolve(&mut grid, Kind::Reply, Resolution::Discard);
+        }
+    }
+}
+
+fn run_race_step(grid: &mut Grid, request: &ServiceRequest, step: &str) {
+    let result = match step {
+        "charged" => charged(),
+        "declined" => ServiceResult::Answered(Response::Rejected {
+            code: "declined".to_owned(),
+            message: String::new(),
+        }),
+        "failed" => ServiceResult::Failed("no answer".to_owned()),
+        "dropped" => ServiceResult::Dropped,
+        "wait" => {
+            grid.run_for(ANSWER_WAIT_MS);
+            return;
+        }
+        "late" => {
+            let output = to_json(&json!({"charge_id": "late"}));
+            answer(grid, ORDER, request.key, Response::Ok(output), None);
+            return;
+        }
+        _ => {
+            let outcome = match answer_not_done(grid, ORDER, request.key) {
+                Reply::Found(0) => "pending",
+                Reply::Found(_) => "closed",
+                _ => "refused",
+            };
+            assert_eq!(outcome, step);
+            let may_attempt = grid.apply(request.from.key, |units, _| {
+                units.service_url(request).is_some()
+            });
+            assert!(!may_attempt);
+            return;
+        }
+    };
+    finish_service_request(grid, &result);
+}
+
+#[test]
+fn an_operator_answers_a_request_to_an_entity_once_it_is_overdue() {
+    let mut grid = new_grid();
+    let pair = accounts(&mut grid);
+    grid.cut_off = Some(0);
+    wire(&mut grid, &pair, 20);
+    let home = Address::parse(&pair[0]).unwrap().key;
+    let query = Query::Requests {
+        home,
+        unit: "features".to_owned(),
+        after: Uuid::nil(),
+    };
+    let Answer::Requests(open) = grid.apply(home, |units, _| units.query(&query)) else {
+        panic!("a listing was expected");
+    };
+    let early = answer_not_done(&mut grid, &pair[0], open[0].id);
+    assert!(matches!(early, Reply::Refused(_)));
+    assert_answer(&mut grid, 5_000, "unknown", false);
+    assert_eq!(
+        answer_not_done(&mut grid, &pair[0], open[0].id),
+        Reply::Found(1)
+    );
+    assert_eq!(
+        events(&mut grid, "grid.request_answered")[0]["by"],
+        USER.to_string()
+    );
+    grid.cut_off = None;
+    grid.run_for(5_000);
+    assert_eq!(grid.stored(&pair[0], "")["balance"], 1_000);
+    assert!(grid.failed("features")[0].error.contains("contradicts"));
 }
 
 #[test]

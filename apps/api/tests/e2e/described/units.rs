@@ -9,6 +9,7 @@ use super::socket::SchemaChecker;
 use crate::harness::{ADMIN_TOKEN, Grid, person, with_timeout};
 use crate::units::board;
 
+const FEATURES: &[u8] = include_bytes!("../../../../../testing/modules/features-1.wasm");
 const ENTITY: &str = "counter/counter/a";
 
 /// Waits until a unit has no pending change.
@@ -127,6 +128,33 @@ impl ApiTester<'_> {
         assert_eq!(shown["limits"]["entity_bytes"], 4_096);
         assert_eq!(shown["limits"]["quota_commands"], 5);
         self.get("/admin/v1/units/{unit}", &["board"]).await;
+        Box::pin(self.unit_requests()).await;
+    }
+
+    async fn unit_requests(&mut self) {
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        let address = silent.local_addr().expect("bound");
+        let options = format!("?service=payments=http://{address}/");
+        deploy(self.grid, FEATURES, &options).await;
+        let operator = |body| TestRequest {
+            roles: "manager",
+            ..with(1, body)
+        };
+        let handler = "/v1/units/{unit}/{entity}/{entity_id}/{name}";
+        let pay = operator(json!({"amount": 5, "timeout_ms": 3_600_000}));
+        self.post(handler, &["features", "order", "1", "pay"], pay)
+            .await;
+        let route = "/admin/v1/units/{unit}/requests";
+        let open = self.get(route, &["features"]).await;
+        for (not_done, status) in [(false, 400), (true, 200), (true, 409)] {
+            let body = json!({"entity": "order/1", "request": open["items"][0]["id"], "not_done": not_done});
+            self.request(Method::POST, route, &["features"], operator(body), status)
+                .await;
+        }
+        let change = "/admin/v1/units/{unit}/{action}";
+        self.post(change, &["features", "remove"], operator(json!({})))
+            .await;
+        settle(self.grid, "features").await;
     }
 
     async fn misplaced_unit_input(&self) {

@@ -53,7 +53,7 @@ pub(crate) enum OutboxCommand {
         /// Job ID as PARTITION:NUMBER, such as 3:17
         job: String,
     },
-    /// Cancel a job: a payment counts as declined, and a payout returns to its wallet
+    /// Cancel a job: a payment counts as declined, a payout returns to its wallet, and a unit's request waits for `grid unit answer`
     Drop {
         /// Job ID as PARTITION:NUMBER, such as 3:17
         job: String,

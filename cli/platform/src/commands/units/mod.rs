@@ -10,6 +10,7 @@ pub(super) mod limits;
 pub(super) mod listings;
 mod logs;
 mod new;
+mod requests;
 mod tasks;
 mod types;
 
@@ -65,6 +66,16 @@ pub(crate) enum UnitCommand {
     Repair(entities::RepairArgs),
     /// Delete an entity with its timers, or one of its rows
     Delete(entities::DeleteArgs),
+    /// List the requests that wait for their final answers
+    Requests {
+        #[command(flatten)]
+        unit: UnitNameArgs,
+        /// Continue after the page that printed this cursor
+        #[arg(long, value_name = "CURSOR")]
+        after: Option<String>,
+    },
+    /// Give a stuck request its final answer. Check the receiver's records first
+    Answer(Box<requests::AnswerArgs>),
     /// List failed timers, messages and webhooks with their inputs and errors
     Failed {
         /// A unit, or one entity as UNIT/TYPE/ID
@@ -130,6 +141,10 @@ pub(crate) async fn run(context: &Context, command: UnitCommand) -> anyhow::Resu
         UnitCommand::Failed { scope, after } => {
             tasks::list(context, &scope, after.as_deref()).await
         }
+        UnitCommand::Requests { unit, after } => {
+            requests::list(context, &unit.name, after.as_deref()).await
+        }
+        UnitCommand::Answer(args) => requests::answer(context, *args).await,
         UnitCommand::Retry(args) => tasks::retry(context, args).await,
         UnitCommand::Discard { selection, yes } => tasks::discard(context, &selection, yes).await,
     }

@@ -36,12 +36,13 @@ fn record_abandoned(entry: &mut dyn Entry, address: &Address, fields: &[(&str, J
 }
 
 impl Units {
-    /// The URL that is assigned to a request's service now. `None` if it has none, or its unit was removed.
+    /// The URL that is assigned to a request's service now. `None` if it has none, if its unit was removed, or if an operator has answered.
     #[must_use]
     pub fn service_url(&self, request: &ServiceRequest) -> Option<&str> {
         let unit = self.registry.units.get(&request.from.unit)?;
         let url = unit.versions.active()?.1.service_url(&request.service)?;
-        unit.requests.contains(request.key).then_some(url)
+        let is_answered = unit.requests.manual.pending.contains_key(&request.key);
+        (unit.requests.contains(request.key) && !is_answered).then_some(url)
     }
 
     /// Records the result of a job from [`Entry::call_service`].
@@ -51,6 +52,12 @@ impl Units {
         request: &ServiceRequest,
         result: ServiceResult,
     ) {
+        let is_answered = self.with_unit(entry, &request.from.unit, |context| {
+            context.finish_answered_job(request.key, &result)
+        });
+        if is_answered == Some(true) {
+            return self.schedule();
+        }
         let is_dropped = result == ServiceResult::Dropped;
         let response = match result {
             ServiceResult::Reachable => None,
@@ -225,6 +232,9 @@ impl UnitContext<'_> {
             self.queue_reply(id, &open, response);
             return;
         }
+        if self.receive_late_answer(id, Some(response)) {
+            return;
+        }
         let request = Address {
             unit: self.name.to_owned(),
             entity: "request".to_owned(),
@@ -241,6 +251,9 @@ impl UnitContext<'_> {
     /// Handles the earliest timeout. It runs no handler, and so uses no fuel.
     pub(in crate::state) fn time_out_request(&mut self) -> Option<u64> {
         let id = self.unit.requests.first_to_time_out()?;
+        if self.settle_request(id, None).is_some() {
+            return Some(0);
+        }
         let open = self.unit.requests.remove(id)?;
         if let Some(to) = open.to.as_ref().filter(|_| open.unknown_reply.is_some()) {
             let text = format!("{to} has not answered for 30 days, so the request is abandoned");
@@ -262,7 +275,7 @@ impl UnitContext<'_> {
             open.unknown_reply =
                 Some(self.queue_reply(id, &open, &Response::Unknown(reason.to_owned())));
         }
-        // A request to a service stays open for as long as its job or its failed task exists.
+        // A request to a service stays open until the service or an operator answers it.
         open.times_out_at = open
             .to
             .is_some()
@@ -285,7 +298,7 @@ impl UnitContext<'_> {
     }
 
     /// Returns the task's number. It replaces an `unknown` that is not handled yet, which must not run after the final answer.
-    fn queue_reply(&mut self, id: Uuid, open: &OpenRequest, response: &Response) -> u64 {
+    pub(super) fn queue_reply(&mut self, id: Uuid, open: &OpenRequest, response: &Response) -> u64 {
         let (backlog, channel) = (&mut self.unit.backlog, (open.from.key, id));
         let is_late = open
             .unknown_reply

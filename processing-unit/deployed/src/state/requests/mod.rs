@@ -10,6 +10,7 @@
 //! request was not done.
 
 mod answers;
+mod manual;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use super::quotas::decrement;
 use crate::json::Json;
 use crate::names::Address;
 use crate::requests::{OPEN_REQUESTS_MAX, UNIT_REQUESTS_MAX};
+pub(super) use manual::ManualAnswers;
 
 /// The placeholder service name under which requests to entities are counted.
 const ENTITY_REQUESTS: &str = "";
@@ -50,11 +52,19 @@ pub(super) struct Requests {
     timeouts: BTreeSet<(Timestamp, Uuid)>,
     /// By [`OpenRequest::service`].
     counts: BTreeMap<String, u32>,
+    /// Snapshots store it in a later section.
+    #[serde(skip)]
+    pub(super) manual: ManualAnswers,
 }
 
 impl Requests {
     pub(super) fn count(&self) -> u64 {
         self.open.len() as u64
+    }
+
+    pub(super) fn overdue_count(&self) -> u64 {
+        let open = self.open.values();
+        open.filter(|open| open.unknown_reply.is_some()).count() as u64
     }
 
     fn contains(&self, id: Uuid) -> bool {
@@ -109,6 +119,7 @@ impl Requests {
         for (id, request) in &self.open {
             recounted.insert(*id, OpenRequest::clone(request));
         }
-        recounted == *self
+        (&recounted.timeouts, &recounted.counts) == (&self.timeouts, &self.counts)
+            && self.manual.pending.keys().all(|id| self.contains(*id))
     }
 }
