@@ -21,7 +21,7 @@ use super::fairness::Fairness;
 use super::quotas::Quotas;
 use super::registry::{Maintenance, Registry};
 use super::requests::{ManualAnswers, Requests};
-use super::versions::Catalog;
+use super::versions::{Catalog, StoredDefaults};
 use crate::limits::Limits;
 use crate::names::Address;
 use crate::spaces::SpacesView;
@@ -142,12 +142,19 @@ impl View {
             failed.filter_map(move |(id, timer)| Some((entity.address(*key), id, timer.error?)))
         });
         let errors: Vec<_> = errors.collect();
+        let defaults: Vec<_> = registry
+            .into_iter()
+            .flat_map(|registry| &registry.units)
+            .filter_map(|(name, unit)| Some((name, unit.versions.stored_defaults()?)))
+            .collect();
         let leases = self.spaces.lease_sections(slot, registry.is_some());
         let format = match (
             extensions.len() + extended.len() + remains.len(),
             backlogs.len() + errors.len(),
         ) {
-            _ if !fairness.is_empty() || !chains.is_empty() => FORMAT_UNIT_CHANGES,
+            _ if !fairness.is_empty() || !defaults.is_empty() || !chains.is_empty() => {
+                FORMAT_UNIT_CHANGES
+            }
             _ if !leases.is_empty() => FORMAT_LEASES,
             _ if self.spaces.has(slot, registry.is_some()) => FORMAT_SPACES,
             (0, 0) => FORMAT_FIRST,
@@ -180,6 +187,9 @@ impl View {
             codec::encode_into(&chains, out)?;
             codec::encode_into(&fairness, out)?;
             codec::encode_into(&answers, out)?;
+        }
+        if format >= FORMAT_UNIT_CHANGES {
+            codec::encode_into(&defaults, out)?;
         }
         Ok(())
     }
@@ -258,6 +268,17 @@ impl Units {
             for (name, answers) in section {
                 let unit = self.registry.units.get_mut(&name).ok_or_else(orphan)?;
                 Arc::make_mut(unit).requests.manual = answers;
+            }
+        }
+        // The defaults belong to the catalogs, which exist only now.
+        if found >= FORMAT_UNIT_CHANGES {
+            let section: Vec<(String, StoredDefaults)>;
+            (section, rest) = codec::decode_prefix(rest)?;
+            for (name, defaults) in section {
+                let unit = self.registry.units.get_mut(&name).ok_or_else(orphan)?;
+                Arc::make_mut(unit)
+                    .versions_mut()
+                    .restore_defaults(defaults);
             }
         }
         self.schedule();
