@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::Units;
 use super::migration::WHOLE_BYTES_MAX;
-use super::versions::{Catalog, Versions, unknown_unit};
+use super::versions::{Catalog, StoredDefaults, Versions, unknown_unit};
 use crate::limits::PAGE_BYTES_MAX;
 use crate::names::Address;
 use crate::status::{CopyCursor, CopyPage};
@@ -27,6 +27,7 @@ pub(super) struct Content {
     pub(super) background_share: u64,
     /// Only in a partition's first page. Old values may still need the migrations of earlier modules.
     pub(super) versions: Option<(Arc<Versions>, Option<Catalog>)>,
+    pub(super) defaults: Option<StoredDefaults>,
     pub(super) slices: Vec<Slice>,
 }
 
@@ -104,6 +105,7 @@ impl Units {
             versions: from
                 .is_none()
                 .then(|| (Arc::clone(&unit.versions), unit.versions.catalog.clone())),
+            defaults: unit.versions.stored_defaults().filter(|_| from.is_none()),
             slices: Vec::new(),
         };
         Ok(move || -> Result<CopyPage, String> {

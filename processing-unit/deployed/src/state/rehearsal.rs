@@ -154,6 +154,8 @@ impl Rehearsal {
         if let Some((versions, catalog)) = content.versions {
             (self.versions, self.fuel) = (Arc::unwrap_or_clone(versions), 0);
             self.versions.catalog = catalog;
+            self.versions
+                .restore_defaults(content.defaults.unwrap_or_default());
             if let Some((_, active)) = self.versions.active() {
                 let manifest = Manifest::parse(&active.manifest)?;
                 self.active_parts = parts(&manifest).into_keys().collect();
