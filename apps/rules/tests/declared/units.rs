@@ -233,6 +233,27 @@ fn the_stored_log_gives_the_pinned_fuel_and_hashes() {
     );
 }
 
+/// The log is that of a running grid, which deployed and upgraded modules of both interfaces beside the applications. The hash is
+/// from that grid's own snapshot. An empty entry stands for one of Raft's.
+#[test]
+fn the_log_of_release_d99df7a_gives_that_releases_hash() {
+    let stored = zstd::decode_all(&include_bytes!("d99df7a.log.zst")[..]).expect("compressed");
+    let log: Vec<Vec<u8>> = codec::decode(&stored).expect("a log");
+    let mut state = PartitionState::<Unit>::new(PARTITION);
+    for (index, entry) in (0..).zip(&log) {
+        if entry.is_empty() {
+            state.apply_blank(index).expect("in order");
+        } else {
+            let _ = state.apply(index, entry).expect("well-formed");
+        }
+    }
+    state.check_invariants().expect("all hold");
+    assert_eq!(
+        state.hash().to_string(),
+        "59d72676f244f3217b886eebc4a49b0efca86e7a86e62ccdbb7021b1b352cf83"
+    );
+}
+
 #[test]
 fn a_rejection_for_a_missing_unit_is_not_cached_but_a_result_is() {
     let mut grid = Recorder::new();
