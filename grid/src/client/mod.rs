@@ -18,6 +18,7 @@ mod observers;
 pub(crate) mod pack_copies;
 mod reads;
 mod relay;
+pub(crate) mod restore_time;
 pub(crate) mod route_finder;
 pub(crate) mod snapshot_stream;
 

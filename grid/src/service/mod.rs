@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use grid_core::{PartitionId, codec};
 
-use crate::client::{admin, leader_commands, snapshot_stream};
+use crate::client::{admin, leader_commands, restore_time, snapshot_stream};
 use crate::clock;
 use crate::cluster;
 use crate::error::OperationError;
@@ -87,6 +87,9 @@ impl Handler for Services {
             SERVICE_RAFT => serve_raft(components, from, &payload, reply),
             SERVICE_ROUTES if payload == wire::HOLD_PROBE && components.jobs.is_held() => {
                 reply.send(payload)
+            }
+            SERVICE_ROUTES if payload == wire::RESTORE_PROBE => {
+                reply.send(restore_time::answer(components))
             }
             SERVICE_ROUTES => reply_with(reply, &forwarding::report(components)),
             SERVICE_FORWARD | SERVICE_FORWARD_FOR_NODE => {

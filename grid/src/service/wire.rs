@@ -52,6 +52,8 @@ pub(crate) const SERVICE_ROUTES: u8 = 35;
 /// A request to [`SERVICE_ROUTES`] that a node echoes while it holds outward effects. Older builds, which hold none, would refuse a
 /// new service, but answer this with their routes.
 pub(crate) const HOLD_PROBE: &[u8] = b"held";
+/// Like [`HOLD_PROBE`], but always echoed. If the node knows the time of the restore, it appends the milliseconds as a little-endian `u64`.
+pub(crate) const RESTORE_PROBE: &[u8] = b"restored_at";
 /// Service: pass a client's request, which follows a [`ForwardHeader`], on to another node.
 pub(crate) const SERVICE_FORWARD: u8 = 36;
 /// Service: like [`SERVICE_FORWARD`], for the requests that only nodes may send.
