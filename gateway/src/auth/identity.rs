@@ -342,7 +342,7 @@ impl Identity {
             }
         };
         let verified = match verified {
-            Ok(caller) if self.revocations.predates_restore(&caller) => {
+            Ok(caller) if self.revocations.predates_restore(&caller).await? => {
                 let text =
                     "the grid was restored after this service's token was issued: issue a new one";
                 return Err(Failure {

@@ -27,7 +27,6 @@ pub mod login;
 mod loopback;
 mod origin;
 mod profile_claims;
-pub mod restored_id;
 mod revocation;
 pub mod roles;
 pub mod second_factor;

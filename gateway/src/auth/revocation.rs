@@ -4,20 +4,21 @@
 //! The grid replicates the revocation, and drops it once the longest-lived token has expired. Issue
 //! times are whole seconds, so a token issued in the same second as the logout is rejected too.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-use grid::{GridError, Revocation, Revocations};
+use grid::{GridError, Revocation, Revocations, Router};
 use grid_config::IdentitySettings;
 use processing_unit::UserId;
 use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::caller::Caller;
-use super::restored_id::restored_at_s;
 use super::roles::Role;
 use super::tokens::issuers::TOKEN_LIFE_S;
 use crate::effects;
+use crate::failure::Failure;
 use crate::grid::Grid;
+use crate::protocol::code::ErrorCode;
 
 /// An upper bound on the time to issue a token, plus the gateway's clock skew.
 const ISSUING_S_MAX: u64 = 60;
@@ -29,7 +30,9 @@ pub(super) struct RevocationList {
     updates: tokio::sync::Mutex<watch::Receiver<Arc<Revocations>>>,
     /// How long a revocation is kept: the longest token lifetime, plus leeway.
     retention_s: u64,
-    restored_at_s: Option<u64>,
+    router: Router,
+    /// Caches [`Router::restored_at`].
+    restored_at_s: OnceLock<u64>,
 }
 
 impl RevocationList {
@@ -39,7 +42,8 @@ impl RevocationList {
             updates: tokio::sync::Mutex::new(known.clone()),
             known,
             retention_s: settings.token_life_max_s.max(TOKEN_LIFE_S) + 2 * settings.leeway_s,
-            restored_at_s: restored_at_s(grid.client.grid_id()),
+            router: Router::clone(&grid.client),
+            restored_at_s: OnceLock::new(),
         }
     }
 
@@ -50,11 +54,23 @@ impl RevocationList {
     }
 
     /// Whether this is a service's token whose revocation a restore may have lost.
-    pub(super) fn predates_restore(&self, caller: &Caller) -> bool {
-        caller.roles.has(Role::SERVICE)
-            && self
-                .restored_at_s
-                .is_some_and(|at_s| caller.issued_at_s < at_s)
+    ///
+    /// # Errors
+    /// `unavailable` until a node has said whether the grid was restored.
+    pub(super) async fn predates_restore(&self, caller: &Caller) -> Result<bool, Failure> {
+        if !caller.roles.has(Role::SERVICE) {
+            return Ok(false);
+        }
+        if let Some(at_s) = self.restored_at_s.get() {
+            return Ok(caller.issued_at_s < *at_s);
+        }
+        // Boxed, so that this rare step does not enlarge every request's future.
+        let Some(at) = Box::pin(self.router.restored_at()).await else {
+            let text = "service tokens cannot be verified until a node has loaded its data: try again shortly";
+            return Err(Failure::new(ErrorCode::Unavailable, text));
+        };
+        let at_s = self.restored_at_s.get_or_init(|| at.as_millis() / 1000);
+        Ok(caller.issued_at_s < *at_s)
     }
 
     /// Whether a token issued to this user or session at this time is revoked.

@@ -38,8 +38,8 @@ fn concert() -> Value {
     })
 }
 
-async fn caller_of(grid: &Grid, token: &Value) -> Value {
-    let request = http_client::plain().get(format!("{}/v1/caller", grid.gateway(0)));
+async fn caller_of(gateway: &str, token: &Value) -> Value {
+    let request = http_client::plain().get(format!("{gateway}/v1/caller"));
     let response = request.bearer_auth(text(token)).send().await;
     response.expect("an answer").json().await.expect("JSON")
 }
@@ -68,24 +68,30 @@ async fn a_revoked_service_stays_revoked_after_a_restore() {
     let running = Grid::up_with(&data, &options);
     assert_eq!(issue(&running, "--ttl=49h").code, 2);
     let old = issue(&running, "--ttl=48h").done();
-    let caller = caller_of(&running, &old["token"]).await;
+    let caller = caller_of(running.gateway(0), &old["token"]).await;
     assert_eq!(caller["roles"], json!(["service", "jobs:worker"]));
     running.run(&["backup", "create", backup]).done();
     running.run(&["token", "revoke", "--user", &user]).done();
     wait_for("the token is revoked", async || {
-        let problem = caller_of(&running, &old["token"]).await;
+        let problem = caller_of(running.gateway(0), &old["token"]).await;
         (problem["data"]["reason"] == "revoked").then_some(())
     })
     .await;
     running.stop().await;
 
     let target = format!("--data-dir={}", restored.display());
-    run_grid(&[&target, "backup", "restore", backup]).done();
-    let running = Grid::up_with(&restored, &options);
-    let problem = caller_of(&running, &old["token"]).await;
-    assert_eq!(problem["data"]["reason"], "revoked", "{problem}");
+    let grid_id = "--grid-id=5bace9d1-0000-4000-8000-000000000003";
+    run_grid(&[&target, "backup", "restore", backup, grid_id]).done();
+    let running = Grid::up_with(&restored, &[&options[..], &["--gateways=1"]].concat());
     let new = issue(&running, "--ttl=1h").done();
-    assert_eq!(caller_of(&running, &new["token"]).await["user"], user);
+    for gateway in [running.gateway(0), running.gateway_process(0)] {
+        wait_for("the new token is accepted", async || {
+            (caller_of(gateway, &new["token"]).await["user"] == user).then_some(())
+        })
+        .await;
+        let problem = caller_of(gateway, &old["token"]).await;
+        assert_eq!(problem["data"]["reason"], "revoked", "{problem}");
+    }
     running.stop().await;
 }
 

@@ -424,12 +424,6 @@ pub(crate) fn restore(
         false => restore_keys::copy_earlier(directory, &path)?,
     };
     new.finish(!manifest.no_apps)?;
-    // Gateways read the time of the restore from a generated ID.
-    if options.grid_id.is_some() {
-        eprintln!(
-            "warning: with --grid-id, service tokens that were revoked after the backup work again; repeat `grid token revoke`, or restore without --grid-id"
-        );
-    }
     super::clock::warn_if_behind(manifest.created_at.parse::<jiff::Timestamp>().ok());
     Ok(RestoredBackup {
         grid_id,

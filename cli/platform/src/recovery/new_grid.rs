@@ -12,7 +12,6 @@ use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::data_dir::{DataDir, GridFile, NodeEntry, UpLock};
 use cli_shared::failure::Failure;
-use gateway::auth::restored_id::restored_id;
 use grid::Founding;
 use grid::backup::{
     Planting, founding_holders, plant_partition, plant_policy, plant_snapshot, read_snapshot_as,
@@ -24,7 +23,6 @@ use grid_core::{Partition, PartitionId, Restore, SpaceKind, Timestamp};
 use uuid::Uuid;
 
 use crate::application::Build;
-use crate::security::keys::now_s;
 use crate::supervise::free_ports;
 
 /// A grid under construction. It holds the data directory's lock.
@@ -82,7 +80,7 @@ impl NewGrid {
             return Err(Failure::DataDirectory(text).into());
         }
         Ok(Self {
-            grid_id: restored_id(random_uuid()?, now_s()),
+            grid_id: random_uuid()?,
             partitions,
             nodes,
             replicas: settings.cluster.replicas,
