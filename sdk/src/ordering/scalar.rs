@@ -50,7 +50,8 @@ fn string(text: &str, order: Order, out: &mut Vec<u8>) -> Result<(), String> {
             out.push(0);
         }
         Order::Decimal => number(text, out)?,
-        Order::Time => {
+        // The grid shares this file, and has two orders of times.
+        _ => {
             let nanos =
                 time::unix_nanos(text).ok_or("is not a time such as 2030-01-31T18:00:00Z")?;
             let biased = (nanos + (1 << (8 * TIME_BYTES - 1))).to_be_bytes();

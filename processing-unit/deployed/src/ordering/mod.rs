@@ -35,16 +35,13 @@ pub struct Index {
     pub own: bool,
 }
 
-/// An indexed field.
+/// An indexed field. Snapshots store this type by field position.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Field {
     /// A dotted path, such as `seat.row`.
     pub path: String,
     /// Follows from the field's schema at deployment.
     pub order: Order,
-    /// Whether a time without an offset sorts as UTC. Otherwise it cannot be indexed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub assumes_utc: bool,
 }
 
 /// How the strings in a field sort.
@@ -57,13 +54,15 @@ pub enum Order {
     Decimal,
     /// As the instants of RFC 3339 times.
     Time,
+    /// Likewise, and a time without an offset counts as UTC.
+    TimeAssumingUtc,
 }
 
 impl Field {
     pub(crate) fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), String> {
         scalar::encode(json, self.order, out)
             .or_else(|problem| match json.strip_suffix('"') {
-                Some(start) if self.assumes_utc => {
+                Some(start) if self.order == Order::TimeAssumingUtc => {
                     scalar::encode(&format!("{start}Z\""), self.order, out)
                 }
                 _ => Err(problem),

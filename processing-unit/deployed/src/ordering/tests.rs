@@ -45,7 +45,6 @@ fn scalars() -> impl Strategy<Value = Scalar> {
 
 fn index(paths: &[&str], order: Order) -> Index {
     let fields = paths.iter().map(|path| Field {
-        assumes_utc: false,
         path: (*path).to_owned(),
         order,
     });

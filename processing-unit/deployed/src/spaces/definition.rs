@@ -17,7 +17,7 @@ use super::retention::Retention;
 use crate::interface::{Audience, EntityType, Item, Kind, OWNER, Role, Roles};
 use crate::json::Json;
 use crate::limits::{CALL_FUEL_MAX, INDEXES_MAX, OWN_ROLES_MAX, TTL_MS_MAX, VALUE_BYTES_MAX};
-use crate::manifest::{EntityManifest, FieldType, ItemManifest, Manifest, is_personal};
+use crate::manifest::{EntityManifest, ItemManifest, Manifest, is_personal};
 use crate::names::check_name;
 use crate::ordering::{Field, Index, Order};
 use crate::release::Release;
@@ -193,11 +193,6 @@ impl SpaceManifest {
         }
         items.extend(space.indexes.iter().map(|paths| {
             let fields = paths.iter().cloned().map(|path| Field {
-                assumes_utc: space.has_revised_formats
-                    && space
-                        .schema
-                        .as_ref()
-                        .is_some_and(|schema| FieldType::at(schema, &path) == FieldType::Time),
                 path,
                 order: Order::Plain,
             });
@@ -227,6 +222,13 @@ impl SpaceManifest {
             grouped: false,
         };
         entity.resolve_fields()?;
+        let items = entity.items.iter_mut();
+        let indexes = items.filter_map(|declared| declared.item.index.as_mut());
+        for field in indexes.flat_map(|index| &mut index.fields) {
+            if space.has_revised_formats && field.order == Order::Time {
+                field.order = Order::TimeAssumingUtc;
+            }
+        }
         Ok(Manifest {
             name,
             entities: vec![entity],
