@@ -19,6 +19,7 @@ use grid_core::{Slot, Timestamp};
 use uuid::Uuid;
 
 /// A parsed line of a script.
+#[expect(clippy::large_enum_variant, reason = "one exists at a time")]
 pub(crate) enum Request {
     /// Later entries carry this time; nothing is applied yet.
     Clock(Timestamp),

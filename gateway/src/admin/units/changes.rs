@@ -149,7 +149,7 @@ pub(super) async fn start(
         && entities
             .iter()
             .flat_map(|entity| &entity.items)
-            .any(processing_unit::units::Item::admits_owner)
+            .any(units::Item::admits_owner)
     {
         return Err(refused(
             "owners' rights need a finished upgrade: upgrade every node, then run `grid upgrade finish`",

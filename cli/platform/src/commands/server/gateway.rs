@@ -143,11 +143,8 @@ async fn run_until_end(
     audit_log::open(&directory)
         .map_err(|error| anyhow::anyhow!("the audit log cannot be written: {error}"))?;
     container::warn(&settings.gateway.identity);
-    isolate_if_staging(
-        args.grid_id.unwrap_or_default().as_u128(),
-        &args,
-        &mut settings,
-    );
+    let given_id = args.grid_id.unwrap_or_default().as_u128();
+    isolate_if_staging(given_id, &args, &mut settings);
     let telemetry = Telemetry::start(&settings.tracing, &format!("gateway-{}", random_uuid()?))?;
 
     let starting = async {
