@@ -57,7 +57,7 @@ fn parse<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<(), Failure> 
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
-pub(crate) const BODIES: [(&str, Decoder); 39] = [
+pub(crate) const BODIES: [(&str, Decoder); 40] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Strictness::TyposAnd(misplaced_term))?;
         drop(new_item(Uuid::nil(), body));
