@@ -188,7 +188,7 @@ fn a_corrected_spelling_is_no_move_unless_the_organiser_names_a_return_deadline(
 
 #[test]
 fn a_counter_order_is_not_refunded_to_a_wallet() {
-    let mut hall = hall();
+    let mut hall = hall_at(app_rules::LEVEL_RECOVERY);
     let sale = hall
         .sell_at_counter(json!({"seats": ["A-1-1"]}))
         .expect("sold");
