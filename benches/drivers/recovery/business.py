@@ -158,7 +158,7 @@ class Business:
         site.wait("the sale's invoice", lambda: bool(read("invoices")["total"]))
         self._office(site, "invoices/record-payment", number=1, amount=euros(100), method="bank_transfer")
         self._office(site, "saleroom/issue-statements", codes=["C1"])
-        self._office(site, "invoices/credit", number=1)
+        site.call("invoices/credit", site.new_user("manager"), sale_id=self.sale_id, number=1)
         invoices = [page["invoice"] for page in read("invoices")["invoices"]]
         for document in (*invoices, read("statement", "&number=1")["statement"]):
             self._see(document["reference"], document["issued_at"])
