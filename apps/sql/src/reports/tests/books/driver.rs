@@ -28,6 +28,11 @@ pub(super) fn customer(number: usize) -> Uuid {
     id(101 + number as u128)
 }
 
+/// The two cashiers take turns.
+pub(super) fn cashier_at(ms: u64) -> Uuid {
+    [HOST, CASHIER][(ms / 1_000 % 2) as usize]
+}
+
 pub(super) fn money(minor: i64, currency: &str) -> Money {
     let currency = Currency::from_code(currency).expect("a currency");
     Money { minor, currency }
@@ -139,9 +144,8 @@ impl Driver {
         }
     }
 
-    /// The two cashiers take turns.
     pub(super) fn cashier_on_duty(&self) -> Uuid {
-        [HOST, CASHIER][(self.now / 1_000 % 2) as usize]
+        cashier_at(self.now)
     }
 
     pub(super) fn book_manually(

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::driver::moment;
+use super::driver::{cashier_at, moment};
 use super::expected::{Expected, Row, minute, percent, rounded};
 use super::tickets::{Event, Purchase, ROW_SEATS, Ticket, label, section};
 
@@ -294,7 +294,7 @@ impl Event {
                 .money("net", sign * (amount - tax));
         }
         if purchase.is_at_counter() {
-            let key = json!({"day": expected.day(purchase.at), "way": purchase.way});
+            let key = json!({"day": expected.day(purchase.at), "cashier": cashier_at(purchase.at), "way": purchase.way});
             let row = self.row(expected, "counter_sales", key).add("orders", 1);
             row.add("tickets", purchase.hold.seats.len() as i64)
                 .money("paid", purchase.total());
