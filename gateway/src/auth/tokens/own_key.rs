@@ -13,6 +13,8 @@ use xxhash_rust::xxh3::xxh3_64;
 pub(crate) const OWN_ISSUER: &str = "spacegrid";
 /// The claim `aud` of the grid's own tokens, which are for the grid that issued them.
 pub(crate) const OWN_AUDIENCE: &str = "spacegrid";
+/// How the IDs of the grid's own keys begin.
+pub(crate) const OWN_KEY_PREFIX: &str = "grid-";
 
 /// A secret Ed25519 key. The same on all gateways of a grid.
 #[derive(Clone)]
@@ -79,7 +81,7 @@ impl IdentityPublicKey {
 
     /// The key ID (`kid`) in tokens, which distinguishes the keys of different grids.
     pub fn id(&self) -> String {
-        format!("grid-{:016x}", xxh3_64(self.key.as_bytes()))
+        format!("{OWN_KEY_PREFIX}{:016x}", xxh3_64(self.key.as_bytes()))
     }
 }
 

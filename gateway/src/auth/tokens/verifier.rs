@@ -19,7 +19,7 @@ use super::claims::{ACCESS_TYPES, Claims, ID_TYPES};
 use super::issuers::RestrictedKey;
 use super::jwks::{KeySource, KeysError};
 use super::keys::NoKey;
-use super::own_key::{IdentityPublicKey, OWN_AUDIENCE, OWN_ISSUER};
+use super::own_key::{IdentityPublicKey, OWN_AUDIENCE, OWN_ISSUER, OWN_KEY_PREFIX};
 use super::verified::{TokenHash, Verified, VerifiedTokens};
 use crate::auth::caller::Caller;
 use crate::auth::profile_claims::{ProfileClaims, ProfileClaimsCache};
@@ -380,6 +380,10 @@ impl Verifier {
         let key = key.map_err(|missing| match missing {
             NoKey::Unknown => TokenError::UnknownKey,
             NoKey::OtherAlgorithm => TokenError::Algorithm,
+            // No fetch will bring back a key that the grid has withdrawn.
+            NoKey::NotFetched if key_id.is_some_and(|id| id.starts_with(OWN_KEY_PREFIX)) => {
+                TokenError::UnknownKey
+            }
             NoKey::NotFetched => TokenError::KeysUnavailable,
         })?;
         let rules = &provider.rules;
