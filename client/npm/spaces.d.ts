@@ -108,7 +108,7 @@ export interface WorkOptions extends Filter {
   /** Ends the loop after the current job. Closing the client ends it too. */
   signal?: AbortSignal;
   /** Gets failed jobs and lost leases with their key, and outages. The default is `console.error`. */
-  onError?(error: unknown, key?: string): void;
+  onError?(this: void, error: unknown, key?: string): void;
 }
 
 export interface Removal {
