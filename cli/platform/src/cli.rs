@@ -104,7 +104,7 @@ pub(crate) enum Command {
     /// Create and show certificates for mutual TLS between nodes
     #[command(subcommand)]
     Certs(certs::CertsCommand),
-    /// Issue tokens signed with the grid's identity key, or revoke a user's or service's tokens
+    /// Issue tokens signed with the grid's identity key, or revoke a user's or a service's
     #[command(subcommand)]
     Token(token::TokenCommand),
     /// Add, list or revoke operators, each with a token of their own
