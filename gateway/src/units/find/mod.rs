@@ -134,11 +134,18 @@ fn add_conditions(
         .interface
         .entity(&unfiltered.entity)
         .map_err(Failure::not_found)?;
-    let (_, item, _) = unfiltered
+    let prefix = request_fields.prefix.clone().unwrap_or_default();
+    // An owner's right depends on the prefix. An index has no owners, and its prefix is valid only with the other conditions.
+    let mut probe = unfiltered.clone();
+    let mut items = entity.items.iter();
+    if items.any(|item| item.kind == Kind::Listing && item.name == probe.name) {
+        probe.prefix.clone_from(&prefix);
+    }
+    let (_, item, _) = probe
         .plan(entity)
         .map_err(|outcome| rejection(outcome, unfiltered))?;
     let find = Find {
-        prefix: request_fields.prefix.clone().unwrap_or_default(),
+        prefix,
         range: request_fields.range(
             (&cached_unit.manifest.entities[entity_index], item),
             unfiltered.caller,
