@@ -301,6 +301,15 @@ impl<'a> RequestVariants<'a> {
             let is_applied_once = match name {
                 // Each attempt also adds the guest to a set, which completes an interrupted first attempt.
                 "confirm_mail" => submitted::take().difference(&applied).count() == 1,
+                // Each attempt records its author and its outcome. A slow record goes to several partitions under one key.
+                _ if self.call.destroys.is_some() => {
+                    let commands = submitted::take();
+                    let keys: std::collections::BTreeSet<_> = commands
+                        .difference(&applied)
+                        .map(|command| command.rsplit_once(' ').expect("a partition").0)
+                        .collect();
+                    keys.len() == 2
+                }
                 _ => submitted::take().is_subset(&applied),
             };
             let is_right = match &outcome {
