@@ -182,6 +182,9 @@ async fn an_owner_learns_and_changes_nothing_of_anothers_entries() {
         let reply = anna.socket.request(next).await;
         assert_eq!(reply["code"], "bad_request", "another's cursor: {reply}");
     }
+    // Her takes have claimed her first entry.
+    let write = request("space_write", &format!("{annas}2"));
+    admitted(&mut anna.socket, write).await;
     for message in watches(&annas) {
         assert_ne!(anna.socket.request(message).await["code"], "forbidden");
     }
