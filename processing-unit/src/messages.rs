@@ -50,7 +50,10 @@ pub enum Done {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "the large variant is the usual one")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "the large variant is the usual one"
+)]
 pub enum DomainQuery {
     Suspension(suspension::Query),
     Units(units::Query),
