@@ -177,6 +177,7 @@ async fn entries_reach_sql_and_the_stream_and_no_restore_repeats_a_version() {
     broker.start().await;
     let grid = Grid::up_without_defaults(&path("from-sql"), &arguments, &[]);
     check_restored(&grid, &mut highest).await;
+    grid.run(&["outbox", "release"]).done();
     let deleted = consumer.next().await.event;
     assert_eq!(deleted["type"], "spacegrid.space.jobs.deleted");
     assert!(deleted["data"]["key"] == ODD_KEY && deleted["data"].get("value").is_none());
