@@ -52,6 +52,18 @@ impl Sale {
         })
     }
 
+    /// A paddle's newest document, if it invoices a lot again that was credited to the same paddle.
+    pub(super) fn replacement_invoice(&self, context: Context, paddle: u32) -> Option<u32> {
+        let (number, earlier) = self.bidder(paddle).invoices.split_last()?;
+        let invoice = &self.stored_invoice(*number).invoice;
+        let lot = invoice.lines.first()?.lot;
+        let mut earlier = earlier.iter().map(|it| &self.stored_invoice(*it).invoice);
+        let is_replacement = invoice.corrects.is_none()
+            && earlier
+                .any(|it| it.corrects.is_some() && it.lines.iter().any(|line| line.lot == lot));
+        (context.feature_level() >= LEVEL_RECOVERY && is_replacement).then_some(*number)
+    }
+
     /// The invoice under which a paddle received a lot that was credited later, unless the lot has gone to another buyer since.
     fn earlier_handover(&self, paddle: u32, lot: u32) -> Option<u32> {
         let handed_to = |paddle| {

@@ -174,7 +174,11 @@ impl Sale {
         self.find_bidder(paddle)?;
         check_queues(context)?;
         let Some(number) = self.issue_early_invoice(context, paddle) else {
-            return invalid("paddle", "it has no won lot that can be invoiced now");
+            // A repair invoices at once, but programs for older releases still request its invoice.
+            return match self.replacement_invoice(context, paddle) {
+                Some(number) => Ok(number),
+                None => invalid("paddle", "it has no won lot that can be invoiced now"),
+            };
         };
         self.log_for_paddle(context, by, (CorrectionKind::EarlyInvoice, number), paddle);
         Ok(number)
