@@ -108,6 +108,8 @@ impl ArchiveReader {
             .execute(&mut *transaction)
             .await?;
             if moved.rows_affected() != 1 {
+                // A dropped transaction keeps its locks until the connection is used again.
+                transaction.rollback().await?;
                 return Err(ArchiveError::Moved(*partition));
             }
         }
@@ -117,6 +119,7 @@ impl ArchiveReader {
                 .fetch_one(&mut *transaction)
                 .await?;
         if index_of(others) > 0 {
+            transaction.rollback().await?;
             return Err(ArchiveError::TwoGrids(record.from_grid, record.to_grid));
         }
         // A role's default timeouts do not fit work that grows with the data.
