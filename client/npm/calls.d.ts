@@ -57,7 +57,7 @@ export type AcceptTerms = {
   consent: string;
 };
 
-/** A ledger account. `available` and `held` belong to the user, and the others to the operator. "available": Money that the user can spend. "held": The user's money that is reserved. "clearing": Money sent to other users, less money received from them. "cash": The amount that payment providers owe the operator, negated. "position": The operator's gains and losses in a currency from exchanges. "sales": Ticket revenue, less refunds. "escrow": Money paid to auction sales that is not yet paid out or refunded. "fees": The operator's earnings from auction sales: premium, commission, shipping and forfeited deposits. "tax": The tax that the operator owes on `fees`. "owed": Debts to the operator, negated: of sellers for lots that were taken back, and of payers for chargebacks. "bank": The money that auction houses have received by bank transfer or at the counter, less their payouts to sellers; negated. "payable": The proceeds that auction houses owe to sellers on their payout lists. */
+/** A ledger account. `available` and `held` belong to the user, and the others to the operator. "available": Money that the user can spend. "held": The user's money that is reserved. "clearing": Money sent to other users, less money received from them. "cash": The amount that payment providers owe the operator, negated. "position": The operator's gains and losses in a currency from exchanges. "sales": Ticket revenue, less refunds. "escrow": Money paid to auction sales that is not yet paid out or refunded. "fees": The operator's earnings from auction sales: premium, commission, shipping and forfeited deposits. "tax": The tax that the operator owes on `fees`. "owed": Debts to the operator, negated: of sellers for lots that were taken back, and of payers for chargebacks. "bank": The money that auction houses have received by bank transfer or at the counter, less manual payouts to sellers and from wallets; negated. "payable": The proceeds that auction houses owe to sellers on their payout lists. */
 export type Account = "available" | "held" | "clearing" | "cash" | "position" | "sales" | "escrow" | "fees" | "tax" | "owed" | "bank" | "payable";
 
 /** The part of an account that changed. */
@@ -623,6 +623,18 @@ export type BuyerName = {
   user: string;
 };
 
+/** The caller, as the gateway has authenticated them. */
+export type CallerIdentity = {
+  /** When the token expires. Null without a token. */
+  expires_at: string | null;
+  /** The roles in effect. Those of a unit or space have the form `UNIT:NAME`. */
+  roles: Array<string>;
+  /** The longest token lifetime that this gateway accepts, in seconds. */
+  token_life_max_s: number;
+  /** The ID that units and spaces see. Null for an anonymous caller, and for one who came by an emailed link. */
+  user: string | null;
+};
+
 /** Cancel an event and refund all buyers. */
 export type CancelEvent = {
   /** The ID of the event. */
@@ -1048,6 +1060,8 @@ export type ConsignorLine = {
   payouts: Array<RecordedPayment>;
   /** The number of sold lots. */
   sold: number;
+  /** The printed number of the latest statement, with its series. */
+  statement_reference?: string;
   /** The numbers of the consignor's statements. */
   statements: Array<number>;
   /** The part of `hammer` that buyers have not paid yet. */
@@ -1549,7 +1563,7 @@ export type EventFigures = {
   doors: FiguresOverTime;
   /** Sales by price group. */
   groups: Array<GroupFigures>;
-  /** The total number of check-ins. */
+  /** The number of valid tickets that are checked in. */
   let_in: number;
   /** The number of orders with a payment or refund that needs the staff's attention. */
   needing_somebody: number;
@@ -1575,7 +1589,7 @@ export type EventMoved = {
 
 /** A page of an event's orders. */
 export type EventOrders = {
-  /** The total number of check-ins. */
+  /** The total number of check-ins, also of tickets that have ended since. `event_figures` counts only valid tickets. */
   let_in: number;
   /** Pass it as `before` to get the next page. Absent on the last page. */
   next?: number;
@@ -1822,7 +1836,7 @@ export type GiveBack = {
   order_id: string;
   /** The tickets to return. Defaults to all tickets of the order that the caller may return. */
   tickets?: Array<string> | null;
-  /** Whether to refund into the buyer's wallet instead of the original payment method. */
+  /** Whether to refund into the buyer's wallet instead of the original payment method. Not for orders that were paid at the counter. */
   to_wallet?: boolean;
 };
 
@@ -1995,6 +2009,8 @@ export type IntervalFigures = {
 
 /** An invoice or a credit note. Its lines and sums never change. */
 export type Invoice = {
+  /** The entries that the staff recorded under this number since feature level 32, without their references. Unlike the page's `payments`, they do not move to a replacement. */
+  bookings?: Array<RecordedPayment>;
   /** The buyer's user ID. */
   buyer: string;
   /** For a credit note: the number of the invoice that it corrects. */
@@ -2097,12 +2113,16 @@ export type InvoicePage = {
   bank?: BankAccount;
   /** The buyer's name and address. Absent after `kept_until`, and for a single auction until the buyer provides them. */
   billing?: Party;
+  /** The recorded money that came from the buyer's other invoices; negative if it went to them. */
+  carried_over?: Money;
   /** The buyer's contact details. */
   contact?: Contact;
   /** While the invoice is open: the buyer's deposit, which `use_deposit` counts towards it. */
   deposit?: Money;
   /** The part of the invoice that the deposit has paid. */
   from_deposit?: Money;
+  /** The refunds at the auction house's cost, which are not due again. */
+  goodwill?: Money;
   /** The invoice's lines, totals and status. */
   invoice: Invoice;
   /** Whether the invoice is for a single auction, whose host arranges the handover. */
@@ -2682,8 +2702,8 @@ export type Moved = {
   wallets: Array<Balance>;
 };
 
-/** The reason for a movement of money. "sent": Sent to another user. "received": Received from another user. "returned": A transfer could not be received, and was returned. "topped_up": Paid in. "withdrawal_held": Reserved for a withdrawal. "withdrawn": Paid out. "withdrawal_returned": A withdrawal failed, and the money was released. "exchanged": Exchanged for another currency. "tickets_held": Reserved for tickets. "tickets_released": Released because the tickets did not need it. "tickets_bought": Paid for tickets. "tickets_refunded": Refunded for returned tickets or a cancelled event. "gift_held": Reserved for a gift that is waiting to be accepted. "gift_released": Released because the gift was not accepted. "deposit_held": Reserved as the deposit for a sale, or as its promoter's budget. "deposit_released": A deposit or budget that is no longer needed was released. "deposit_taken": Taken by a sale for an unpaid invoice, or for doubled bids. "invoice_paid": Paid for an invoice. "sale_refunded": Refunded by a sale. "proceeds": A seller's proceeds from lots. "proceeds_reversed": A seller's proceeds were reversed, because the lot was taken back from its buyer. "sale_charged": Between the operator's accounts: a payment for a sale arrived at the provider. "sale_earned": Between the operator's accounts: the operator's share of a sale, or its reversal. "payment_recorded": Between the operator's accounts: the staff of a sale recorded a payment or a refund. "seller_paid": Between the operator's accounts: the staff of a sale paid a seller. "debt_set_off": Proceeds were set off against the seller's debt for lots that were taken back. */
-export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released" | "deposit_held" | "deposit_released" | "deposit_taken" | "invoice_paid" | "sale_refunded" | "proceeds" | "proceeds_reversed" | "sale_charged" | "sale_earned" | "payment_recorded" | "seller_paid" | "debt_set_off";
+/** The reason for a movement of money. "sent": Sent to another user. "received": Received from another user. "returned": A transfer could not be received, and was returned. "topped_up": Paid in. "withdrawal_held": Reserved for a withdrawal. "withdrawn": Paid out. "withdrawal_returned": A withdrawal failed, and the money was released. "exchanged": Exchanged for another currency. "tickets_held": Reserved for tickets. "tickets_released": Released because the tickets did not need it. "tickets_bought": Paid for tickets. "tickets_refunded": Refunded for returned tickets or a cancelled event. "gift_held": Reserved for a gift that is waiting to be accepted. "gift_released": Released because the gift was not accepted. "deposit_held": Reserved as the deposit for a sale, or as its promoter's budget. "deposit_released": A deposit or budget that is no longer needed was released. "deposit_taken": Taken by a sale for an unpaid invoice, or for doubled bids. "invoice_paid": Paid for an invoice. "sale_refunded": Refunded by a sale. "proceeds": A seller's proceeds from lots. "proceeds_reversed": A seller's proceeds were reversed, because the lot was taken back from its buyer. "sale_charged": Between the operator's accounts: a payment for a sale arrived at the provider. "sale_earned": Between the operator's accounts: the operator's share of a sale, or its reversal. "payment_recorded": Between the operator's accounts: the staff of a sale recorded a payment or a refund. "seller_paid": Between the operator's accounts: the staff of a sale paid a seller. "debt_set_off": Proceeds were set off against the seller's debt for lots that were taken back. "withdrawal_recorded": Paid out by hand. `with` is the manager, and `note` the payment method. "withdrawal_reversed": Such a record was a mistake, and was reversed. */
+export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released" | "deposit_held" | "deposit_released" | "deposit_taken" | "invoice_paid" | "sale_refunded" | "proceeds" | "proceeds_reversed" | "sale_charged" | "sale_earned" | "payment_recorded" | "seller_paid" | "debt_set_off" | "withdrawal_recorded" | "withdrawal_reversed";
 
 /** A user with the name from their profile. */
 export type NamedUser = {
@@ -3431,6 +3451,8 @@ export type Paddle = {
   kind?: PaddleKind;
   /** The maximum sum of the lots that the bidder leads or has won. */
   limit?: Money;
+  /** Whether the deposit was `applied` during the sale. The bidder must then register again before they can bid. */
+  needs_new_deposit?: boolean;
   /** The bidder's public number, from 1. Paddle 0 is the promoter. */
   paddle: number;
   /** The ID of the sale. */
@@ -3576,7 +3598,7 @@ export type PaymentChanged = {
 /** Additional status of an open payment. "ended": The user abandoned the payment. Money that arrives anyway is credited to them. "left": The user did not pay in time, and the provider cannot close its page. Money that arrives anyway is credited to them. "promised": The user has paid, and the payment is pending at their bank. */
 export type PaymentDetail = "ended" | "left" | "promised";
 
-/** A way to pay that the staff records by hand. "bank_transfer": A bank transfer. "cash": Cash at the counter. "cheque": A cheque. "card_terminal": The auction house's own card terminal. */
+/** A way to pay that the staff records by hand. "bank_transfer": A bank transfer. "cash": Cash at the counter. "cheque": A cheque. "card_terminal": A card terminal that is not connected to the grid. */
 export type PaymentMethod = "bank_transfer" | "cash" | "cheque" | "card_terminal";
 
 /** The sales by one payment method. */
@@ -4049,7 +4071,7 @@ export type RecipientQuery = {
 export type RecordPayment = {
   /** All or part of the amount due. */
   amount: Money;
-  /** Whether the money went back to the buyer: the invoice's `refund_due`, or else its recorded payments. A paid invoice is then open again. */
+  /** Whether the money went back to the buyer: the invoice's `refund_due`, or else its recorded payments. A paid invoice is open again if all of them go back. Any smaller refund is goodwill, and leaves it paid. */
   is_refund?: boolean;
   /** Books the counter-entry of a payment, or with `is_refund` of a refund, that was recorded by mistake. */
   is_reversal?: boolean;
@@ -4063,6 +4085,18 @@ export type RecordPayment = {
   sale_id: string;
 };
 
+/** Record that the operator paid money out of a user's wallet by hand, for example by bank transfer. For managers. */
+export type RecordWithdrawal = {
+  /** Reverses such a record, which was made by mistake. The amount returns to the wallet. */
+  is_reversal?: boolean;
+  /** How it was paid. */
+  method: PaymentMethod;
+  /** The amount paid out. */
+  money: Money;
+  /** The wallet's owner, who may be erased. */
+  user: string;
+};
+
 /** A payment or payout that the staff recorded. */
 export type RecordedPayment = {
   /** The amount; negative for a refund or a repayment. A counter-entry has the opposite sign of its original. */
@@ -4071,6 +4105,8 @@ export type RecordedPayment = {
   at: string;
   /** The staff member who recorded it. */
   by: string;
+  /** Whether it is a refund at the auction house's cost, or the counter-entry of one. */
+  is_goodwill?: boolean;
   /** Whether it is the counter-entry of a mistaken entry. */
   is_reversal?: boolean;
   /** How the money was paid. */
@@ -4113,8 +4149,12 @@ export type Reduction = {
 
 /** A refund of an order. */
 export type Refund = {
+  /** The bookings of `settle_refund`, oldest first. */
+  bookings?: Array<RefundBooking>;
   /** Further details of the status. */
   detail?: RefundDetail;
+  /** Whether this refund to the wallet waits for the reconciliation after a restore. */
+  is_held?: boolean;
   /** Whether the staff refunded an amount and left the tickets valid. */
   is_partial?: boolean;
   /** The amount of the refund. */
@@ -4129,10 +4169,26 @@ export type Refund = {
   request?: ForRequest;
   /** The refunded seats. Empty for a partial refund, and if the payment arrived too late. */
   seats?: Array<string>;
+  /** The number series of the refund's credit note, if the grid was restored before the refund. */
+  series?: string;
   /** When the refund was ordered. */
   since: string;
   /** The refund's status. */
   stage: RefundStage;
+  /** Of a refund that a restore had lost: the part that no repeated return or refund has been set off against yet. */
+  unclaimed?: Money;
+};
+
+/** The staff's record that they paid a refund by hand, or its reversal. */
+export type RefundBooking = {
+  /** When it was booked. */
+  at: string;
+  /** The user who booked it. */
+  by: string;
+  /** Whether it cancels the booking before it. */
+  is_reversal?: boolean;
+  /** How the money was paid. */
+  method: PaymentMethod;
 };
 
 /** Further details of a refund's status. "with_bank": Under way: the buyer's bank is processing the refund, which may take days. "no_funds": Under way: the operator's balance at the provider is too low. The refund is retried every hour. "came_back": Failed: the buyer's bank returned the refund. "elsewhere": Sent: issued on the payment provider's own site, not by the grid. "disputed": Sent: the buyer's bank charged the money back. "by_hand": Sent: the staff paid the buyer by other means. "to_wallet": The refund goes into the buyer's wallet. "at_counter": Failed: the order was paid at the counter, and must be refunded there. */
@@ -5036,6 +5092,8 @@ export type SettleRefund = {
   event_id: string;
   /** Reverses such a record, which was made by mistake. The refund is owed again. */
   is_reversal?: boolean;
+  /** How the caller paid it. Defaults to the method of a counter sale, and otherwise to a bank transfer. Omit it for a reversal. */
+  method?: PaymentMethod | null;
   /** The ID of the order. */
   order_id: string;
   /** The ID of the refund. */
@@ -5319,7 +5377,7 @@ export type SpaceDelete = {
 
 /** The result of a delete or an acknowledgement. */
 export type SpaceDeleted = {
-  /** False if the entry was absent. */
+  /** False if the entry was absent, or if an acknowledged entry stays because it contains new work. */
   deleted: boolean;
 };
 
@@ -5330,7 +5388,7 @@ export type SpaceEntry = {
   /** From this time on, the entry is absent. */
   expires_at?: string;
   key: string;
-  /** Until this time, it cannot be taken. */
+  /** Until this time, it is leased or delayed, and cannot be taken. */
   leased_until?: string;
   /** Any JSON. */
   value: unknown;
@@ -5349,6 +5407,8 @@ export type SpaceIncrement = {
   by: number;
   /** The dotted path of the number. Without it, the value is the number. */
   field?: string | null;
+  /** The version that the entry must have. */
+  if_version?: number | null;
   key: string;
   space: string;
   /** The lifetime, if the entry is new. */
@@ -5357,7 +5417,9 @@ export type SpaceIncrement = {
 
 /** The result of a renewal or a release. */
 export type SpaceLease = {
-  /** Absent after a release. */
+  /** The length of a renewed lease that is shorter than requested, because the entry expires. In a batch, 0 means that it has ended. */
+  lease_ms?: number;
+  /** After a release: the end of the delay, if there is one. */
   leased_until?: string;
   version: number;
 };
@@ -5365,13 +5427,14 @@ export type SpaceLease = {
 export type SpaceLeaseEnd = {
   key: string;
   space: string;
-  /** The version that the take has returned. */
+  /** The version from the take, or from the holder's latest write. */
   version: number;
 };
 
 /** An operation, with the fields of the call of that name. A check only tests `if_version`. */
 export type SpaceOperation = {
   by?: number | null;
+  delay_ms?: number | null;
   field?: string | null;
   if_version?: number | null;
   key: string;
@@ -5436,12 +5499,21 @@ export type SpaceRead = {
   stale?: boolean | null;
 };
 
+export type SpaceRelease = {
+  /** How long the entry cannot be taken. */
+  delay_ms?: number | null;
+  key: string;
+  space: string;
+  /** The version from the take, or from the holder's latest write. */
+  version: number;
+};
+
 export type SpaceRenewal = {
   key: string;
   /** The lease's length from now: 30,000 by default. */
   lease_ms?: number | null;
   space: string;
-  /** The version that the take has returned. */
+  /** The version from the take, or from the holder's latest write. */
   version: number;
 };
 
@@ -5455,6 +5527,8 @@ export type SpaceResults = {
 };
 
 export type SpaceTake = {
+  /** For a lock, with `key` and `lease_ms`: an absent entry is created as null, without an expiry. Needs the right to write. */
+  create?: boolean | null;
   /** Takes one of the keys that begin with `{group}`. */
   group?: string | null;
   /** Takes this entry. Not with `prefix`, `where` or `group`. */
@@ -5472,6 +5546,8 @@ export type SpaceTake = {
 };
 
 export type SpaceWrite = {
+  /** How long the entry cannot be taken. */
+  delay_ms?: number | null;
   /** The version that the entry must have; 0 if it must be absent. */
   if_version?: number | null;
   /** The entry's key: 1 to 128 bytes. */
@@ -5723,7 +5799,7 @@ export type TicketInvoice = {
   kept_until?: string;
   /** One line per ticket, and possibly an adjustment. */
   lines: Array<TicketInvoiceLine>;
-  /** A prefix from the event's ID, and a number that has no gaps within the event. */
+  /** A prefix from the event's ID, a series if the grid was restored, and a number that has no gaps within the event. */
   number: string;
   /** The ID of the order. */
   order_id: string;
@@ -6122,7 +6198,7 @@ export type Whom = Recipient;
 export type Why = AssignmentReason;
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "checkout_queue_full" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "checkout_queue_full" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "wallet_not_empty" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
@@ -6264,6 +6340,7 @@ export interface Calls {
   find_sale_user: { sent: FindSaleUser; answer: NamedUser };
   follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
+  get_caller: { sent: undefined; answer: CallerIdentity };
   gift: { sent: AskGift; answer: OfferedGift };
   gifts: { sent: undefined; answer: OwnGifts };
   give_back: { sent: GiveBack; answer: GivenBack };
@@ -6410,6 +6487,7 @@ export interface Calls {
   read_news: { sent: ReadNews; answer: PersonSaved };
   read_plan: { sent: ReadPlan; answer: HallPlan };
   record_payment: { sent: RecordPayment; answer: InvoiceStatus };
+  record_withdrawal: { sent: RecordWithdrawal; answer: Moved };
   refund_order: { sent: RefundOrder; answer: Order };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
   register_floor_bidder: { sent: RegisterFloorBidder; answer: Paddle };
@@ -6483,7 +6561,7 @@ export interface Calls {
   space_patch: { sent: SpacePatch; answer: SpaceWritten };
   space_query: { sent: SpaceQuery; answer: SpacePage };
   space_read: { sent: SpaceRead; answer: SpaceFound };
-  space_release: { sent: SpaceLeaseEnd; answer: SpaceLease };
+  space_release: { sent: SpaceRelease; answer: SpaceLease };
   space_renew: { sent: SpaceRenewal; answer: SpaceLease };
   space_take: { sent: SpaceTake; answer: SpaceFound };
   space_write: { sent: SpaceWrite; answer: SpaceWritten };
