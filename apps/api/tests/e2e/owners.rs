@@ -185,9 +185,11 @@ async fn an_owner_learns_and_changes_nothing_of_anothers_entries() {
     // Her takes have claimed her first entry.
     let write = request("space_write", &format!("{annas}2"));
     admitted(&mut anna.socket, write).await;
-    for message in watches(&annas) {
-        assert_ne!(anna.socket.request(message).await["code"], "forbidden");
-    }
+    let [of_space, of_unit] = watches(&annas);
+    admitted(&mut anna.socket, of_space).await;
+    // The alteration below makes units' subscribers reconnect.
+    let mut second = User::connect(&grid, 1).await;
+    assert_ne!(second.socket.request(of_unit).await["code"], "forbidden");
     let seen = anna.socket.expect_type("space_changes").await.to_string();
     assert!(seen.contains(&annas) && !seen.contains(&bens), "{seen}");
     assert_eq!(ben.socket.data(request("space_query", &bens)).await, before);
@@ -195,6 +197,6 @@ async fn an_owner_learns_and_changes_nothing_of_anothers_entries() {
     let write_only = json!({"definition": {"roles": {"owner": ["write"]}}, "force": true});
     change(&grid, "alter", write_only).await;
     anna.socket.expect_type("space_ended").await;
-    drop((anna, ben));
+    drop((anna, second, ben));
     grid.stop().await;
 }

@@ -235,7 +235,7 @@ fn a_failed_request_is_repeated_under_its_key_and_after_a_day_only_by_name() {
 }
 
 fn answer(grid: &mut Grid, entity: &str, id: Uuid, response: Response, by: Option<Uuid>) -> Reply {
-    let from = Address::parse(entity).unwrap();
+    let from = grid.address(entity);
     let reply = grid.send(&Command::Answer(Box::new(FinalAnswer {
         from,
         id,
@@ -339,7 +339,7 @@ fn an_operator_answers_a_request_to_an_entity_once_it_is_overdue() {
     let pair = accounts(&mut grid);
     grid.cut_off = Some(0);
     wire(&mut grid, &pair, 20);
-    let home = Address::parse(&pair[0]).unwrap().key;
+    let home = grid.address(&pair[0]).key;
     let query = Query::Requests {
         home,
         unit: "features".to_owned(),

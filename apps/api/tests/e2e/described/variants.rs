@@ -301,6 +301,8 @@ impl<'a> RequestVariants<'a> {
             let is_applied_once = match name {
                 // Each attempt also adds the guest to a set, which completes an interrupted first attempt.
                 "confirm_mail" => submitted::take().difference(&applied).count() == 1,
+                // A repeated lease is confirmed by one command, which changes nothing.
+                "space_take" | "space_renew" => submitted::take().difference(&applied).count() <= 1,
                 // Each attempt records its author and its outcome. A slow record goes to several partitions under one key.
                 _ if self.call.destroys.is_some() => {
                     let commands = submitted::take();
