@@ -45,6 +45,7 @@ pub mod pages;
 pub mod protocol;
 pub mod quotas;
 mod response_cache;
+pub mod shards;
 mod shared;
 pub mod spaces;
 mod tasks;

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-/// The limit on entities counted between two readings. Once the table is full, further entities are ignored: a hot entity is among the
+use crate::shards::Shards;
+
+/// The limit on entities that a shard counts between two readings. Once it is full, further entities are ignored: a hot entity is among the
 /// first to appear.
 const COUNTED_MAX: usize = 1_024;
 /// The limit on entities that one reading reports.
@@ -26,12 +28,15 @@ pub struct Activity {
     pub hottest: Vec<(Uuid, &'static str, u64)>,
 }
 
+type Counts = BTreeMap<Uuid, (&'static str, u64)>;
+
+/// Sharded by thread, because an on-sale's commands all name one entity.
 #[derive(Debug, Default)]
-pub struct CommandCounts(Mutex<BTreeMap<Uuid, (&'static str, u64)>>);
+pub struct CommandCounts(Shards<Mutex<Counts>>);
 
 impl CommandCounts {
     pub fn add(&self, entity: Uuid, kind: &'static str) {
-        let mut counts = self.0.lock();
+        let mut counts = self.0.of_thread().lock();
         if let Some((_, count)) = counts.get_mut(&entity) {
             *count += 1;
         } else if counts.len() < COUNTED_MAX {
@@ -40,8 +45,15 @@ impl CommandCounts {
     }
 
     pub(crate) fn take_hottest(&self) -> Vec<(Uuid, &'static str, u64)> {
-        let counts = std::mem::take(&mut *self.0.lock()).into_iter();
-        let mut hottest: Vec<_> = counts
+        let mut totals = Counts::new();
+        for shard in self.0.each() {
+            let counts = std::mem::take(&mut *shard.lock());
+            for (id, (kind, count)) in counts {
+                totals.entry(id).or_insert((kind, 0)).1 += count;
+            }
+        }
+        let mut hottest: Vec<_> = totals
+            .into_iter()
             .map(|(id, (kind, count))| (id, kind, count))
             .collect();
         hottest.sort_by_key(|(.., count)| std::cmp::Reverse(*count));
@@ -63,11 +75,14 @@ mod tests {
                 counts.add(Uuid::max(), "event");
             }
         }
-        assert_eq!(counts.0.lock().len(), COUNTED_MAX);
+        assert_eq!(counts.0.of_thread().lock().len(), COUNTED_MAX);
+        std::thread::scope(|threads| {
+            threads.spawn(|| counts.add(Uuid::max(), "event"));
+        });
         let hottest = counts.take_hottest();
         assert_eq!(
             (hottest.len(), hottest[0]),
-            (HOTTEST_MAX, (Uuid::max(), "event", 512))
+            (HOTTEST_MAX, (Uuid::max(), "event", 513))
         );
         assert_eq!(counts.take_hottest(), []);
     }

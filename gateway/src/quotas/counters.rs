@@ -4,13 +4,17 @@
 
 use grid_core::FixedHashMap;
 use parking_lot::Mutex;
+use smallvec::SmallVec;
+
+use crate::shards::{SHARDS, Shards};
 
 /// The bucket limit per quota and scope (about 1 MB). Beyond it the least used ones are dropped, so that a flood of new
 /// guests or addresses does not reset an exhausted bucket.
 const BUCKETS_MAX: usize = 50_000;
+const SHARD_BUCKETS_MAX: usize = BUCKETS_MAX / SHARDS;
 
 /// The subject that a bucket counts for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 pub(super) enum Scope {
     Account,
     Recipient,
@@ -66,20 +70,28 @@ pub(super) struct Exhausted {
 #[derive(Debug, Default)]
 pub(super) struct Counters {
     /// For each [`Scope`], the time at which each bucket is full again, by the bucket's key.
-    full_at_ns: Mutex<[FixedHashMap<u64, u64>; 4]>,
+    full_at_ns: [Shards<Mutex<FixedHashMap<u64, u64>>>; 4],
 }
 
 impl Counters {
+    fn shard(&self, debit: &Debit) -> &Mutex<FixedHashMap<u64, u64>> {
+        self.full_at_ns[debit.scope as usize].of_key(&debit.key)
+    }
+
     /// Takes from all buckets or from none, so that a rejected caller does not drain the shared ones.
+    ///
+    /// `debits` must be in the order of [`Scope`], with at most one of each, because that is the order of the locks.
     pub(super) fn take(
         &self,
         debits: &[Debit],
         period_ns: u64,
         now_ns: u64,
     ) -> Result<(), Exhausted> {
-        let mut scopes = self.full_at_ns.lock();
+        debug_assert!(debits.is_sorted_by(|one, next| one.scope < next.scope));
+        let mut locked: SmallVec<[_; 4]> = SmallVec::new();
         for debit in debits {
-            let full_at_ns = scopes[debit.scope as usize].get(&debit.key);
+            let buckets = self.shard(debit).lock();
+            let full_at_ns = buckets.get(&debit.key);
             let used_ns = full_at_ns.map_or(0, |at| at.saturating_sub(now_ns));
             if let lacking_ns @ 1.. = (used_ns + debit.refill_ns).saturating_sub(period_ns) {
                 return Err(Exhausted {
@@ -87,11 +99,11 @@ impl Counters {
                     retry_after_ms: lacking_ns.div_ceil(1_000_000),
                 });
             }
+            locked.push(buckets);
         }
-        for debit in debits {
-            let buckets = &mut scopes[debit.scope as usize];
-            if buckets.len() >= BUCKETS_MAX {
-                drop_least_used(buckets, now_ns);
+        for (debit, mut buckets) in debits.iter().zip(locked) {
+            if buckets.len() >= SHARD_BUCKETS_MAX {
+                drop_least_used(&mut buckets, now_ns);
             }
             let full_at_ns = buckets.entry(debit.key).or_default();
             *full_at_ns = now_ns.max(*full_at_ns) + debit.refill_ns;
@@ -100,19 +112,18 @@ impl Counters {
     }
 
     pub(super) fn refund(&self, debits: &[Debit]) {
-        let mut scopes = self.full_at_ns.lock();
         for debit in debits {
-            if let Some(full_at_ns) = scopes[debit.scope as usize].get_mut(&debit.key) {
+            if let Some(full_at_ns) = self.shard(debit).lock().get_mut(&debit.key) {
                 *full_at_ns = full_at_ns.saturating_sub(debit.refill_ns);
             }
         }
     }
 }
 
-/// Drops all full buckets, and at least a quarter of the table so that sweeps are rare.
+/// Drops all full buckets, and at least a quarter of the shard so that sweeps are rare.
 fn drop_least_used(buckets: &mut FixedHashMap<u64, u64>, now_ns: u64) {
     let mut times: Vec<u64> = buckets.values().copied().collect();
-    let (_, quartile, _) = times.select_nth_unstable(BUCKETS_MAX / 4);
+    let (_, quartile, _) = times.select_nth_unstable(SHARD_BUCKETS_MAX / 4);
     let cutoff_ns = now_ns.max(*quartile);
     buckets.retain(|_, full_at_ns| *full_at_ns > cutoff_ns);
 }
@@ -148,9 +159,28 @@ mod tests {
     #[test]
     fn a_rejected_caller_takes_nothing_from_shared_buckets() {
         let counters = Counters::default();
-        let of = |user| [debit(Scope::Total, 0, 5), debit(Scope::Account, user, 2)];
+        let of = |user| [debit(Scope::Account, user, 2), debit(Scope::Total, 0, 5)];
         let taken = [1, 1, 1, 2, 3, 4].map(|user| drain(&counters, &of(user), 0));
         assert_eq!(taken, [2, 0, 0, 2, 1, 0]);
+    }
+
+    #[test]
+    fn concurrent_callers_get_exactly_the_shared_limit() {
+        let counters = &Counters::default();
+        let taken: usize = std::thread::scope(|threads| {
+            let callers = [1, 2, 3, 4].map(|user| {
+                let debits = [
+                    debit(Scope::Account, user, 400),
+                    debit(Scope::Address, 0, 1_000),
+                ];
+                threads.spawn(move || drain(counters, &debits, 0))
+            });
+            callers
+                .into_iter()
+                .map(|caller| caller.join().expect("no panic"))
+                .sum()
+        });
+        assert_eq!(taken, 1_000);
     }
 
     #[test]
@@ -161,7 +191,10 @@ mod tests {
             let taken = counters.take(&[debit(Scope::Account, key, 10)], PERIOD_NS, key);
             taken.expect("a new bucket");
         }
-        assert!(counters.full_at_ns.lock()[0].len() <= BUCKETS_MAX);
+        let lengths = counters.full_at_ns[0]
+            .each()
+            .map(|shard| shard.lock().len());
+        assert!(lengths.sum::<usize>() <= BUCKETS_MAX);
         assert_eq!(drain(&counters, &guesser, 1_000_000), 0);
     }
 }
