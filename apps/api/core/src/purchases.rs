@@ -7,19 +7,20 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use gateway::Failure;
 use gateway::auth::Caller;
 use gateway::auth::authorisation::Action;
 use gateway::calls::RawRequest;
+use gateway::shards::Shards;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use uuid::Uuid;
 
 use crate::roles::{BUYERS, PAYERS};
 
-/// The capacity of the buffer.
+/// The capacity of the buffer, over all shards. Concurrent requests can exceed it by two notes a shard.
 const NOTES_MAX: usize = 200_000;
 /// The window in which repeats of a rejection are aggregated.
 const REJECTIONS_MS: i64 = 60_000;
@@ -64,9 +65,12 @@ struct Notes {
 }
 
 impl Notes {
+    fn count(&self) -> usize {
+        self.new.len() + self.rejections.len()
+    }
+
     /// Returns `false` if the buffer is full and the note was dropped.
-    fn add(&mut self, note: PurchaseAttempt) -> bool {
-        let is_full = self.new.len() + self.rejections.len() >= NOTES_MAX;
+    fn add(&mut self, note: PurchaseAttempt, is_full: bool) -> bool {
         if note.outcome == "ok" {
             if !is_full {
                 self.new.push(note);
@@ -108,7 +112,9 @@ impl Notes {
 #[derive(Debug, Default)]
 pub struct PurchaseLog {
     is_enabled: AtomicBool,
-    notes: Mutex<Notes>,
+    shards: Shards<Mutex<Notes>>,
+    /// The notes in all shards. It changes only under the lock of the shard that changes.
+    count: AtomicUsize,
 }
 
 impl PurchaseLog {
@@ -132,9 +138,24 @@ impl PurchaseLog {
             outcome: failure.map_or("ok", Failure::name),
             times: 1,
         };
-        if !self.notes.lock().add(note) {
+        if !self.add(note) {
             metrics::counter!("gateway_purchase_notes_lost_total").increment(1);
         }
+    }
+
+    /// Returns `false` if the note was dropped.
+    fn add(&self, note: PurchaseAttempt) -> bool {
+        // Equal rejections must meet in one shard.
+        let shard = match INVALID_REQUEST_CODES.contains(&note.outcome) {
+            true => self.shards.of_key(&note.address),
+            false => self.shards.of_key(&note.person),
+        };
+        let mut notes = shard.lock();
+        let before = notes.count();
+        let is_kept = notes.add(note, self.count.load(Ordering::Relaxed) >= NOTES_MAX);
+        self.count
+            .fetch_add(notes.count() - before, Ordering::Relaxed);
+        is_kept
     }
 
     /// Records a purchase attempt that was rejected because the caller lacks the role.
@@ -163,7 +184,20 @@ impl PurchaseLog {
             true => i64::MAX,
             false => jiff::Timestamp::now().as_millisecond(),
         };
-        self.notes.lock().take(now_ms)
+        self.take_at(now_ms)
+    }
+
+    fn take_at(&self, now_ms: i64) -> Vec<PurchaseAttempt> {
+        let mut taken = Vec::new();
+        for shard in self.shards.each() {
+            let mut notes = shard.lock();
+            let before = notes.count();
+            taken.extend(notes.take(now_ms));
+            self.count
+                .fetch_sub(before - notes.count(), Ordering::Relaxed);
+        }
+        taken.sort_by_key(|note| note.at_ms);
+        taken
     }
 }
 
@@ -209,14 +243,14 @@ mod tests {
 
     #[test]
     fn a_new_outcome_is_reported_at_once_and_repeated_rejections_are_counted() {
-        let mut notes = Notes::default();
+        let notes = PurchaseLog::default();
         for person in [1, 1, 2] {
             notes.add(note(0, person, "ok"));
             notes.add(note(0, person, "sold_out"));
             notes.add(note(0, person, "not_found"));
         }
-        let mut reported = |now_ms| {
-            let reported = notes.take(now_ms).into_iter();
+        let reported = |now_ms| {
+            let reported = notes.take_at(now_ms).into_iter();
             let mut reported: Vec<_> = reported.map(|note| (note.outcome, note.times)).collect();
             reported.sort_unstable();
             reported
@@ -228,16 +262,17 @@ mod tests {
             [&rejections[..1], &[("ok", 1); 3], &rejections[1..]].concat()
         );
         assert_eq!(reported(REJECTIONS_MS), [("not_found", 2), ("sold_out", 1)]);
-        assert_eq!(notes.take(i64::MAX), []);
+        assert_eq!(notes.take(true), []);
+        assert_eq!(notes.count.load(Ordering::Relaxed), 0);
     }
 
     #[test]
     fn a_flood_of_invalid_requests_is_one_note_a_minute() {
-        let mut notes = Notes::default();
+        let notes = PurchaseLog::default();
         for person in 0..100_000 {
             assert!(notes.add(note(0, person, "hold_not_found")));
         }
-        let reported = notes.take(i64::MAX);
+        let reported = notes.take(true);
         assert_eq!(
             reported.iter().map(|note| note.times).collect::<Vec<_>>(),
             [1, 99_999]
