@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use grid_core::PartitionId;
 use tokio_util::sync::CancellationToken;
 
-use super::{MemoryLevel, MemoryStatus};
+use super::{MemoryLevel, MemoryStatus, feeds};
 use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::platform::{self, MemoryReading, monotonic_now};
@@ -34,6 +34,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken, jo
     let memory = &components.resources.memory;
     let mut notified_at: Option<Instant> = None;
     loop {
+        feeds::trim(&components).await;
         let mut reading = memory.read();
         if reading.is_charged(CHARGED_FULL_PERCENT - HYSTERESIS_PERCENT) {
             let _ = platform::blocking(platform::release_memory).await;

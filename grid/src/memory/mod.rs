@@ -10,6 +10,7 @@
 //! The first two come earlier if a copy of the largest replica would otherwise not fit; see [`MemoryStatus::reserves_copy`].
 
 mod copies;
+mod feeds;
 pub(crate) mod guard;
 mod status;
 

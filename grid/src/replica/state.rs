@@ -384,6 +384,20 @@ impl ReplicaState {
         self.ring.lock().bytes
     }
 
+    /// The time of the oldest recent change.
+    pub(crate) fn feed_starts_at(&self) -> Option<Timestamp> {
+        self.ring
+            .lock()
+            .batches
+            .front()
+            .map(|(batch, _)| batch.at())
+    }
+
+    /// See [`Ring::trim`].
+    pub(crate) fn trim_feed(&self, bytes: usize, upto_index: u64, before: Timestamp) -> usize {
+        self.ring.lock().trim(bytes, upto_index, before)
+    }
+
     /// Tracks the log bytes that a restart would replay; see [`ReplayCost`].
     pub(crate) fn replay_cost(&self) -> &ReplayCost {
         &self.replay_cost
@@ -511,7 +525,7 @@ impl Ring {
             self.batches.push_back((batch, bytes));
         }
         while self.batches.len() > 1
-            && let Some((oldest, bytes)) = self.batches.front()
+            && let Some((oldest, _)) = self.batches.front()
         {
             let room = match now.millis_since(oldest.at()) > FEED_FRESH_MS {
                 true if oldest.index() <= self.burst_upto => 0,
@@ -521,13 +535,36 @@ impl Ring {
             if self.bytes <= room {
                 break;
             }
-            self.bytes -= bytes;
-            self.floor = oldest.index();
-            self.batches.pop_front();
-            crate::memory::release_spare_capacity(&mut self.batches);
+            self.pop_oldest();
         }
         if self.bytes > 2 * old_bytes_max {
             self.burst_upto = self.upto;
+        }
+    }
+
+    /// Frees about `bytes` of the batches up to an index and before a time, and returns the bytes freed. The ring keeps the share
+    /// of a quiet partition.
+    fn trim(&mut self, bytes: usize, upto_index: u64, before: Timestamp) -> usize {
+        let bytes_before = self.bytes;
+        let room = bytes_before
+            .saturating_sub(bytes)
+            .max(self.bytes_max / FEED_OLD_SHARE);
+        while self.bytes > room
+            && self.batches.len() > 1
+            && let Some((oldest, _)) = self.batches.front()
+            && oldest.index() <= upto_index
+            && oldest.at() < before
+        {
+            self.pop_oldest();
+        }
+        bytes_before - self.bytes
+    }
+
+    fn pop_oldest(&mut self) {
+        if let Some((oldest, bytes)) = self.batches.pop_front() {
+            self.bytes -= bytes;
+            self.floor = oldest.index();
+            crate::memory::release_spare_capacity(&mut self.batches);
         }
     }
 }
@@ -608,6 +645,22 @@ mod tests {
         assert_eq!((ring.floor, ring.bytes), (0, 990));
         ring.push(batch(101, FEED_FRESH_MS + 1, 0), 10);
         assert_eq!((ring.floor, ring.upto, ring.bytes), (98, 101, 10));
+    }
+
+    #[test]
+    fn trimming_keeps_unpumped_and_fresh_changes_and_a_quiet_share() {
+        let mut ring = Ring::at(0, 100 * FEED_OLD_SHARE);
+        for index in 1..=100 {
+            ring.push(batch(index, index, 1), 10);
+        }
+        let mut trim = |bytes, upto_index, before_ms| {
+            let freed = ring.trim(bytes, upto_index, Timestamp::from_millis(before_ms));
+            (freed, ring.floor)
+        };
+        assert_eq!(trim(45, 100, 999), (50, 5));
+        assert_eq!(trim(999, 20, 999), (150, 20));
+        assert_eq!(trim(999, 100, 31), (100, 30));
+        assert_eq!(trim(999, 100, 999), (600, 90));
     }
 
     #[test]
