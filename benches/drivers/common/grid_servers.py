@@ -45,7 +45,8 @@ class Grid:
 
     def nodes(self) -> list[int]:
         """The nodes' processes."""
-        return [int((self._data / f"node-{node}/node.pid").read_text()) for node in range(1, NODES + 1)]
+        numbers = range(1, len(self._ports()) + 1)
+        return [int((self._data / f"node-{node}/node.pid").read_text()) for node in numbers]
 
     def metrics_requests(self) -> list[Request]:
         """A request for the metrics of each node."""

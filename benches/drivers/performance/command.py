@@ -72,6 +72,8 @@ def command_line() -> argparse.ArgumentParser:
         add(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} [{default}]" if default else text)
     add = parser.add_argument_group("changes to the sales' scenarios, which the page describes").add_argument
     add("--events", type=positive, metavar="N", help="simultaneous on-sales")
+    add("--nodes", type=positive, metavar="N")
+    add("--workers", type=positive, metavar="N", help="threads of each node")
     add("--connections", type=positive, metavar="N")
     add("--watchers", type=int, metavar="N", help="subscribers of the seat maps")
     add("--purchases", type=int, metavar="N", help="until a new buyer connects; 0 keeps connections open")

@@ -123,24 +123,34 @@ def ready_document(up: subprocess.Popen[str], output: Path, log: Path) -> Any:
 
 @contextmanager
 def deployed(
-    program: str, *options: str, is_secure: bool = True, has_database: bool = True, services: str = ""
+    program: str,
+    *options: str,
+    is_secure: bool = True,
+    has_database: bool = True,
+    services: str = "",
+    nodes: int = NODES,
+    workers: int = 0,
 ) -> Iterator[Deployment]:
     """Starts a new grid with further `options` for `grid up`, and stops it. `services` configures a provider."""
     # Without a provider, buyers confirm their own holds: a cashier's token would bypass their quotas.
     buyers = "guests_may_buy" if services else "buyers_may_confirm"
     with scratch_directory() as directory:
         data, output, log = directory / "grid", directory / "ready.json", directory / "grid.log"
-        command = [program, "--json", f"--data-dir={data}", "up", f"--nodes={NODES}", "--port=0", *options]
+        command = [program, "--json", f"--data-dir={data}", "up", f"--nodes={nodes}", "--port=0", *options]
         command += [] if has_database else ["--no-database"]
         if is_secure:
             for line in CREATE_CERTIFICATES:
                 subprocess.run(line.split(), cwd=directory, check=True, capture_output=True)
             (directory / "spacegrid.toml").write_text(SETTINGS.format(directory=directory, buyers=buyers) + services)
             command += ["--tls", f"--config={directory}/spacegrid.toml"]
+        environment = os.environ | ({"TOKIO_WORKER_THREADS": str(workers)} if workers else {})
         with output.open("w") as stdout, log.open("w") as stderr:
-            up = subprocess.Popen(command, stdout=stdout, stderr=stderr, process_group=0, text=True)
+            up = subprocess.Popen(command, stdout=stdout, stderr=stderr, env=environment, process_group=0, text=True)
         with ended(up):
             ready = ready_document(up, output, log)
             if has_database and (ready["database"] or {}).get("state") not in ("starting", "running"):
                 raise SystemExit("the grid has started no PostgreSQL server: apt-get install postgresql")
-            yield Deployment(program, data, ready["tls_gateways"], has_database)
+            deployment = Deployment(program, data, ready["tls_gateways"], has_database)
+            if workers and f"--threads={workers}\0" not in Path(f"/proc/{deployment.nodes[0]}/cmdline").read_text():
+                raise SystemExit(f"`grid up` of {program} ignores TOKIO_WORKER_THREADS: measure a newer build")
+            yield deployment

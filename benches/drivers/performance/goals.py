@@ -13,6 +13,7 @@ from grid_servers import IDEMPOTENCY_LIFETIME_S
 from page_tables import at
 from tables import table
 
+from .stages import stages_table
 from .store import BEFORE, DIST, OURS, Results
 
 # The commit to which the goals refer.
@@ -37,11 +38,13 @@ class Goal:
 
 
 MODERATE_PARTS = ("one-sale", "hundred-sales")
+WORKER_PARTS = ("workers", "workers-steady")
 GOALS = [
     Goal("successful requests/s", "sustained", "succeeded_per_s", least=1.5),
     *(Goal("pump and PostgreSQL, µs", part, "sql.total_us", most=0.6) for part in ("sustained", *MODERATE_PARTS)),
     *(Goal("nodes, µs", part, "nodes_us", most=0.6) for part in MODERATE_PARTS),
     *(Goal("p50, ms", part, P50, most=1) for part in MODERATE_PARTS),
+    *(Goal("µs beside one worker", part, "nodes_us", most=1.1, sides=(OURS, "one worker")) for part in WORKER_PARTS),
     Goal("requests/s beside plain", "security", "succeeded_per_s", least=0.85, sides=(OURS, "plain")),
     *(Goal(f"{kind}s/s", "saturated", f"{kind}.requests_per_s", least=1) for kind in ("hold", "bid")),
     *(
@@ -122,6 +125,8 @@ def memory_text(run: Any) -> str:
 def goals_text(results: Results) -> str:
     header = ["figure", "this build", "other", "ratio", "goal", "pairs", ""]
     lines = [table(header, [goal_row(goal, results) for goal in GOALS], left=(0, 6))]
+    if "stages" in results:
+        lines.append(stages_table(results["stages"]["runs"][OURS]))
     if "confirm" in results:
         [run], sale = results["confirm"]["runs"][OURS], results["confirm"]["settings"][OURS]
         counts = run["sustained"] and sale["seconds"] >= CONFIRMATION_S

@@ -11,12 +11,14 @@ from pathlib import Path
 from string import Template
 from typing import Any
 
+from grid_servers import NODES
 from microservices.charts import Points, column, timeline
 from page_tables import at, cell, table
 
 from .goals import BASELINE, P50, P99, confirmation_text, is_cut_short, memory_text, ratio
 from .parts import OPEN_SEARCHES, SEARCHES, bounds
 from .sale import Sale
+from .stages import stages_table
 from .store import BEFORE, DIST, OURS, Results
 
 PAGE = Path("docs/reference/performance.md")
@@ -27,6 +29,7 @@ NAMES = {
     BEFORE: BASELINE,
     DIST: "the `dist` build",
     "plain": "without tokens, TLS and quotas",
+    "one worker": "with one worker",
     "everysec": "Redis, synced each second",
     "always": "Redis, synced on two servers",
 }
@@ -56,6 +59,8 @@ def scenario(sale: Sale) -> str:
     turnover = f"a new buyer connects after {count(sale.purchases, 'purchase')}" if sale.purchases else "all stay open"
     words = [f"{count(sale.events, 'on-sale')} at a time", f"{sale.connections:,} connections ({turnover})"]
     words += [count(sale.watchers, "seat-map watcher"), f"{sale.paying} % of holds bought"]
+    words += [count(sale.nodes, "node")] if sale.nodes != NODES else []
+    words += [count(sale.workers, "worker thread")] if sale.workers else []
     words += ["PostgreSQL" if sale.database else "no database"]
     words += ["tokens, TLS and quotas" if sale.secure else "**no** tokens, TLS or quotas"]
     return f"Setup: {', '.join(words)}.{' All tickets were read back.' if sale.check else ''}"
@@ -86,6 +91,7 @@ def sales(part: Any) -> list[str]:
             rows.append([title, *(f"{total:,.0f}" for total in sums), ""])
     if sale.rate:
         rows.append(["offered requests/s", *(f"{part['settings'][side]['rate']:,}" for side in runs), ""])
+    if sale.rate and sale.database:
         passed = [f"{sum(run['sustained'] for run in own)} of {len(own)}" for own in runs.values()]
         rows.append(["runs that sustained the rate", *passed, ""])
     figures = SALE_FIGURES | (SQL_FIGURES if sale.database else {})
@@ -172,11 +178,19 @@ def units(part: Any) -> list[str]:
     return [rounds(part, part["settings"]["rounds"]), table(["", NAMES[OURS]], rows)]
 
 
+def stages(part: Any) -> list[str]:
+    sale = Sale(**part["settings"])
+    return [f"{scenario(sale)} {count(part['pairs'], 'run')} of {sale.seconds} s.", stages_table(part["runs"][OURS])]
+
+
 SECTIONS: dict[str, Callable[[Any], list[str]]] = {
     **{name: partial(search, side) for names in (SEARCHES, OPEN_SEARCHES) for side, name in names.items()},
     "confirm": confirm,
     "confirm-open": confirm_open,
     **dict.fromkeys(("sustained", "one-sale", "hundred-sales", "security"), sales),
+    "workers": sales,
+    "workers-steady": sales,
+    "stages": stages,
     "saturated": partial(saturated, OURS),
     "dist": partial(saturated, DIST),
     "same-sale": same_sale,

@@ -29,6 +29,7 @@ from .crowd import run_crowd
 from .deployment import deployed
 from .overload import run_overload
 from .sale import SET_UP_TIMEOUT_S, Sale, WatchedSale, run_sale
+from .stages import stage_costs
 from .store import BEFORE, DIST, HTTP1, OURS, RELEASED, Record, origin, sha256
 
 SEARCHES = {OURS: "search", BEFORE: "search-before"}
@@ -40,6 +41,7 @@ SEARCH_RATE_MIN = 100
 PROBE_SHARE = 0.8
 MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
+STEADY_PER_S = 10_000
 SHORT_RUN_S = 3
 PEER_ROUNDS_MAX = 3
 MINUTE_S = 60
@@ -131,6 +133,17 @@ def moderate(events: int, options: Namespace) -> None:
 def security(options: Namespace) -> None:
     sale = configured(OPEN_CONNECTIONS, options, rate=0, purchases=0, secure=True)
     sales_in_pairs(options, {OURS: sale, "plain": replace(sale, secure=False)}, options.pairs)
+
+
+def workers(rate: int, options: Namespace) -> None:
+    sale = configured(OPEN_CONNECTIONS, options, rate=rate, nodes=1, workers=2)
+    sales_in_pairs(options, {OURS: sale, "one worker": replace(sale, workers=1)}, options.pairs)
+
+
+def stages(options: Namespace) -> None:
+    sale = configured(OPEN_CONNECTIONS, options, rate=0, purchases=0, database=True)
+    run = partial(stage_costs, os.environ[OURS], sale)
+    record("stages", options, [OURS], asdict(sale)).alternate({OURS: run}, options.pairs)
 
 
 def record_crowd(options: Namespace, arguments: str, outage_s: int = 0) -> None:
@@ -276,6 +289,9 @@ PARTS = {
     "one-sale": Part("costs and latency at a moderate rate", partial(moderate, 1), (BEFORE,)),
     "hundred-sales": Part("the same in a hundred on-sales", partial(moderate, 100), (BEFORE,)),
     "security": Part("tokens and TLS against neither, on open connections", security),
+    "workers": Part("two worker threads against one, on one saturated node", partial(workers, 0)),
+    "workers-steady": Part("the same at an equal rate", partial(workers, STEADY_PER_S)),
+    "stages": Part("each serial stage's cost and ceiling; needs perf", stages),
     "crowd": Part("--buyers arrive within a minute, and buy an arena", crowd),
     "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, has_faults=True)),
     "crowd-no-room": Part("the same without a room", partial(crowd, has_faults=True, has_room=False)),

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from tempfile import NamedTemporaryFile
 from typing import Any
 
-from grid_servers import IDEMPOTENCY_LIFETIME_S
+from grid_servers import IDEMPOTENCY_LIFETIME_S, NODES
 from results import say
 from runs import PATIENCE_S, ended
 from tables import table
@@ -48,6 +48,9 @@ class Sale:
     secure: bool = True
     database: bool = True
     check: bool = False
+    nodes: int = NODES
+    # Threads of each node; 0 shares the cores among the nodes.
+    workers: int = 0
 
     def arguments(self) -> list[str]:
         seats = min(max(SEATS_ON_SALE // self.events, EVENT_SEATS_MIN), EVENT_SEATS_MAX)
@@ -172,7 +175,9 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
     """A probe does not wait for SQL after the load, and so has no SQL costs."""
     has_sql_costs = sale.database and not is_probe
     with (
-        deployed(program, is_secure=sale.secure, has_database=sale.database) as grid,
+        deployed(
+            program, is_secure=sale.secure, has_database=sale.database, nodes=sale.nodes, workers=sale.workers
+        ) as grid,
         stepwise(grid, *sale.arguments()) as (steps, run),
     ):
         meter, records = UsageMeter(grid), []
