@@ -48,7 +48,7 @@ pub trait ApiApplication: Debug + Send + Sync {
         &()
     }
 
-    /// Must include [`crate::auth::calls()`], [`crate::units::calls()`] and [`crate::spaces::calls()`].
+    /// Must include [`crate::caller_call::calls()`], [`crate::units::calls()`] and [`crate::spaces::calls()`].
     fn calls(&self) -> &'static CallTable;
 
     fn topics(&self) -> Box<dyn TopicSource>;

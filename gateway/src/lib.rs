@@ -30,6 +30,7 @@ pub mod application;
 pub mod auth;
 pub mod body_budget;
 pub mod cache;
+pub mod caller_call;
 pub mod calls;
 pub mod connection;
 pub mod convert;

@@ -19,11 +19,11 @@ use crate::error::GatewayError;
 use crate::pages::platform_pages;
 use crate::shared::Shared;
 use crate::topics::source::TopicSource;
-use crate::{auth, spaces, units};
+use crate::{caller_call, spaces, units};
 
 pub static PLATFORM_CALLS: LazyLock<CallTable> = LazyLock::new(|| {
     let calls = units::calls().into_iter().chain(spaces::calls());
-    CallTable::new(calls.chain(auth::calls()).collect(), Vec::new())
+    CallTable::new(calls.chain(caller_call::calls()).collect(), Vec::new())
 });
 
 /// The [`ApplicationFactory`](crate::ApplicationFactory) of the platform alone.

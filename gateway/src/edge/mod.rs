@@ -207,7 +207,7 @@ impl Edge {
         Self {
             addresses: Table::new(seed),
             users: limits(1, 1),
-services: limits(SERVICE_SOCKETS_FACTOR, SERVICE_REQUESTS_FACTOR),
+            services: limits(SERVICE_SOCKETS_FACTOR, SERVICE_REQUESTS_FACTOR),
             exempt: networks(&edge.exempt),
             proxies: networks(&settings.identity.trusted_proxies),
             address_connections_max: edge.address_connections_max,

@@ -61,7 +61,7 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
         management::calls(),
         units::calls(),
         spaces::calls(),
-        gateway::auth::calls(),
+        gateway::caller_call::calls(),
     ];
     let topics = TOPIC_KINDS.iter().map(|topic| topic.kind).collect();
     let calls = tables.into_iter().flatten().map(|mut call| {

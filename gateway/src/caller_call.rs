@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::roles::Role;
+use crate::auth::roles::Role;
 use crate::calls::{Call, CallContext, Permission};
 use crate::convert::time;
 use crate::failure::Failure;
