@@ -26,7 +26,7 @@ from .on_sale_goals import (
     write_on_sale_page,
 )
 from .page import PAGE, provenance, write_page
-from .parts import MODERATE, PARTS, PEER_ROUNDS_MAX, configured
+from .parts import LONG_SALE_RATE, MODERATE, PARTS, PEER_ROUNDS_MAX, configured
 from .sale import Sale, costs_text, run_sale
 from .smoke import smoke
 from .store import OURS, read_results
@@ -54,7 +54,7 @@ def command_line() -> argparse.ArgumentParser:
     add("--again", action="store_true", help="measure the parts again although they have results")
     add("--no-page", action="store_true", help="leave the page as it is")
     add("--attach", metavar="COMMAND", help="`run` starts it after the warm-up, with $NODES, $POSTMASTER and $DATA")
-    add("--minutes", type=float, default=14, metavar="N", help="of `confirm` and `confirm-open` [%(default)s]")
+    add("--minutes", type=float, default=14, metavar="N", help="of `confirm*` and `long-sale` [%(default)s]")
     add("--leave-within", type=int, metavar="SECONDS", help="a crowd's buyers abandon no payment after this time")
     for name, default, text in (
         ("pairs", 5, f"runs of each side; the last three parts make at most {PEER_ROUNDS_MAX}"),
@@ -63,7 +63,7 @@ def command_line() -> argparse.ArgumentParser:
         ("guess", 5000, "the first rate of `search`"),
         ("before-guess", 3000, "the first rate of `search-before`"),
         ("open-guess", 13_000, "the first rate of `search-open` and `search-open-before`"),
-        ("rate", None, "of `run` [saturated]; of `confirm` and `sustained` [from the search]"),
+        ("rate", None, f"of `run` [saturated], `long-sale` [{LONG_SALE_RATE}], `confirm` and `sustained` [searched]"),
         ("before-rate", None, "the baseline's rate in `sustained` [from its search]"),
         ("open-rate", None, "of `confirm-open` [from its search]"),
         ("moderate-rate", MODERATE.rate, "of `one-sale` and `hundred-sales`"),

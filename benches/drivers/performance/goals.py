@@ -14,7 +14,7 @@ from page_tables import at
 from tables import table
 
 from .stages import stages_table
-from .store import BEFORE, DIST, OURS, Results
+from .store import BEFORE, DIST, OURS, RELEASED, Results
 
 # The commit to which the goals refer.
 BASELINE = "ad812fe"
@@ -45,6 +45,8 @@ GOALS = [
     *(Goal("nodes, µs", part, "nodes_us", most=0.6) for part in MODERATE_PARTS),
     *(Goal("p50, ms", part, P50, most=1) for part in MODERATE_PARTS),
     *(Goal("µs beside one worker", part, "nodes_us", most=1.1, sides=(OURS, "one worker")) for part in WORKER_PARTS),
+    Goal("peak memory, MB", "long-sale", "peak_mb", most=0.75, sides=(OURS, RELEASED)),
+    Goal("nodes, µs", "long-sale", "nodes_us", most=0.85, sides=(OURS, RELEASED)),
     Goal("requests/s beside plain", "security", "succeeded_per_s", least=0.85, sides=(OURS, "plain")),
     *(Goal(f"{kind}s/s", "saturated", f"{kind}.requests_per_s", least=1) for kind in ("hold", "bid")),
     *(

@@ -19,7 +19,7 @@ from .goals import BASELINE, P50, P99, confirmation_text, is_cut_short, memory_t
 from .parts import OPEN_SEARCHES, SEARCHES, bounds
 from .sale import Sale
 from .stages import stages_table
-from .store import BEFORE, DIST, OURS, Results
+from .store import BEFORE, DIST, OURS, RELEASED, Results
 
 PAGE = Path("docs/reference/performance.md")
 CHART = Path("docs/pictures/performance-sustained.svg")
@@ -27,6 +27,7 @@ CHART_POINTS_MAX = 150
 NAMES = {
     OURS: "this build",
     BEFORE: BASELINE,
+    RELEASED: "d99df7a",
     DIST: "the `dist` build",
     "plain": "without tokens, TLS and quotas",
     "one worker": "with one worker",
@@ -48,6 +49,14 @@ SQL_FIGURES = {
     "the pump alone, µs": "sql.pump_us",
     "PostgreSQL's WAL, bytes": "sql.wal_bytes",
     "rows that the pump counts": "sql.rows",
+}
+LONG_SALE_FIGURES = {
+    "nodes, µs": "nodes_us",
+    "peak of the largest node, MB": "peak_mb",
+    "at the end: idempotency records": "heap_mb.records",
+    "change feeds": "heap_mb.feeds",
+    "tickets, halls, connections and caches": "heap_mb.other",
+    "program, stacks and the allocator's free pages": "heap_mb.unallocated",
 }
 
 
@@ -83,7 +92,7 @@ def comparison(runs: dict[str, list[Any]], figures: dict[str, str], *further_row
     return table(["", *(NAMES[side] for side in runs), "ratio"], [*rows, *further_rows])
 
 
-def sales(part: Any) -> list[str]:
+def sales(part: Any, figures: dict[str, str] | None = None) -> list[str]:
     sale, runs, rows = Sale(**part["settings"][OURS]), part["runs"], []
     totals = {"failed requests in all": at("figures.failed"), "runs that ended early": is_cut_short}
     for title, figure in totals.items():
@@ -94,7 +103,7 @@ def sales(part: Any) -> list[str]:
     if sale.rate and sale.database:
         passed = [f"{sum(run['sustained'] for run in own)} of {len(own)}" for own in runs.values()]
         rows.append(["runs that sustained the rate", *passed, ""])
-    figures = SALE_FIGURES | (SQL_FIGURES if sale.database else {})
+    figures = figures or SALE_FIGURES | (SQL_FIGURES if sale.database else {})
     return [f"{scenario(sale)} {count(part['pairs'], 'pair')} of {sale.seconds} s.", comparison(runs, figures, *rows)]
 
 
@@ -186,6 +195,7 @@ def stages(part: Any) -> list[str]:
 SECTIONS: dict[str, Callable[[Any], list[str]]] = {
     **{name: partial(search, side) for names in (SEARCHES, OPEN_SEARCHES) for side, name in names.items()},
     "confirm": confirm,
+    "long-sale": partial(sales, figures=LONG_SALE_FIGURES),
     "confirm-open": confirm_open,
     **dict.fromkeys(("sustained", "one-sale", "hundred-sales", "security"), sales),
     "workers": sales,
@@ -207,7 +217,7 @@ def provenance(results: Results) -> str:
     day = time.strftime("%Y-%m-%d", time.gmtime(max(part["at"] for part in results.values())))
     builds = [
         f"{NAMES[side]} (profile `{origin[side]['profile']}`, SHA-256 `{origin[side]['sha256'][:12]}`)"
-        for side in (OURS, BEFORE, DIST)
+        for side in (OURS, BEFORE, RELEASED, DIST)
         if side in origin
     ]
     return f"Machine: **{origin['machine']}**, on {day}.\nBinaries: {', '.join(builds)}."

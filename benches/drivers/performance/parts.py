@@ -42,6 +42,8 @@ PROBE_SHARE = 0.8
 MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
 STEADY_PER_S = 10_000
+# Below the sustained rate of d99df7a, so that neither build gives up.
+LONG_SALE_RATE = 6000
 SHORT_RUN_S = 3
 PEER_ROUNDS_MAX = 3
 MINUTE_S = 60
@@ -108,7 +110,7 @@ def search(side: str, options: Namespace, *, stays_open: bool = False) -> int:
 
 
 def sales_in_pairs(options: Namespace, sales: dict[str, Sale], pairs: int) -> None:
-    builds = {side: BEFORE if side == BEFORE else OURS for side in sales}
+    builds = {side: side if side in (BEFORE, RELEASED) else OURS for side in sales}
     stored = record(options.current, options, builds.values(), {side: asdict(sale) for side, sale in sales.items()})
     stored.alternate({side: partial(run_sale, os.environ[builds[side]], sales[side]) for side in sales}, pairs)
 
@@ -123,6 +125,12 @@ def confirm(options: Namespace, *, stays_open: bool = False) -> None:
     rate = (options.open_rate if stays_open else options.rate) or search(OURS, options, stays_open=stays_open)
     sale = configured(Sale(), options, rate=rate, seconds=math.ceil(60 * options.minutes), database=True)
     sales_in_pairs(options, {OURS: replace(sale, purchases=0) if stays_open else sale}, 1)
+
+
+def long_sale(options: Namespace) -> None:
+    rate, seconds = options.rate or LONG_SALE_RATE, math.ceil(60 * options.minutes)
+    sale = configured(Sale(), options, rate=rate, seconds=seconds, database=True)
+    sales_in_pairs(options, {OURS: sale, RELEASED: sale}, options.pairs)
 
 
 def moderate(events: int, options: Namespace) -> None:
@@ -280,6 +288,7 @@ PARTS = {
     "search-before": Part("find the baseline's sustained rate", partial(search, BEFORE), (BEFORE,)),
     "search": Part("find this build's sustained rate", partial(search, OURS)),
     "confirm": Part("hold that rate for --minutes, and record the memory", confirm),
+    "long-sale": Part("memory and costs in --minutes, beside d99df7a", long_sale, (RELEASED,)),
     "sustained": Part("pairs at the two rates, with the costs of SQL", sustained, (BEFORE,)),
     "search-open-before": Part(
         "probe the baseline on open connections", partial(search, BEFORE, stays_open=True), (BEFORE,)

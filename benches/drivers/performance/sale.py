@@ -200,6 +200,7 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
             if has_sql_costs:
                 grid.await_sql()
             written = meter.read()
+        run["heap_mb"] = heap_mb(grid)
         if has_sql_costs:
             totals = {name: total - totals[name] for name, total in grid.sql_totals().items()}
     if run.get("check") and not run["check"]["ok"]:
@@ -207,6 +208,7 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
     requests = max(1, run["figures"]["requests"])
     run |= node_costs(samples[0], samples[-1], requests)
     run["memory_mb"] = [(sample.at_s - samples[0].at_s, sample.largest_node_mb) for sample in samples]
+    run["peak_mb"] = max(sample.largest_node_mb for sample in samples)
     run["idempotency_records"] = records
     if has_sql_costs:
         # The pump is idle only before the warm-up and after the catch-up, so its costs cover both.
@@ -215,6 +217,14 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
         run["sql"]["catch_up_s"] = written.at_s - samples[-1].at_s
     say(f"    {summary(run)}")
     return run
+
+
+def heap_mb(grid: Deployment) -> dict[str, float]:
+    """The parts of the average node's resident memory. Builds before d99df7a do not report their allocated bytes."""
+    names = ("grid_remembered_bytes", "grid_feed_bytes", "grid_memory_used_bytes", "process_resident_memory_bytes")
+    records, feeds, allocated, resident = (total / len(grid.nodes) / 1e6 for total in grid.metrics(*names))
+    rest = {"other": allocated - records - feeds, "unallocated": resident - allocated} if allocated else {}
+    return {"records": records, "feeds": feeds, **rest}
 
 
 def node_costs(start: Usage, end: Usage, requests: int) -> dict[str, Any]:
@@ -242,6 +252,8 @@ def summary(run: dict[str, Any]) -> str:
     figures, latency = run["figures"], run["figures"]["latency"]
     words = [f"{run['succeeded_per_s']:,.0f} successes/s", f"nodes {run['nodes_us']:.0f} µs"]
     words += [f"p50 {latency['p50_ms']:.1f} ms", f"p99 {latency['p99_ms']:.0f} ms"]
+    heap = ", ".join(f"{name} {mb:.0f}" for name, mb in run["heap_mb"].items())
+    words += [f"at most {run['peak_mb']:.0f} MB (at the end: {heap})"]
     if run["sql_lag"]:
         words += [f"SQL lag {run['sql_lag']['p99_ms']:.0f} ms", "sustained" if run["sustained"] else "NOT sustained"]
     problems = {name: figures.get(name) for name in ("failed", "errors", "other_errors", "refusals")}
