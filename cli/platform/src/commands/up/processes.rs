@@ -29,10 +29,16 @@ fn admin_token_file(context: &Context) -> anyhow::Result<Option<PathBuf>> {
 }
 
 /// Threads per process. The processes share the machine, so with one thread per core each they would compete for the cores.
-fn threads(grid: &GridFile) -> usize {
+/// Tokio's variable overrides that, as it overrides the default of `grid node`.
+fn threads(grid: &GridFile) -> anyhow::Result<usize> {
+    if let Ok(value) = std::env::var("TOKIO_WORKER_THREADS") {
+        return value.parse().map(NonZeroUsize::get).map_err(|_| {
+            anyhow::anyhow!("TOKIO_WORKER_THREADS is `{value}`: set it to 1 or more, or unset it")
+        });
+    }
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     let processes = grid.nodes.len() + grid.gateways.len();
-    (cores / processes.max(1)).max(1)
+    Ok((cores / processes.max(1)).max(1))
 }
 
 fn text(path: PathBuf) -> Result<String, Failure> {
@@ -93,7 +99,7 @@ impl Launcher<'_> {
             "--supervised".to_owned(),
             format!("--grid-id={}", self.grid.grid_id),
             format!("--ticket-key={}", text(data_dir.ticket_key_path())?),
-            format!("--threads={}", threads(self.grid)),
+            format!("--threads={}", threads(self.grid)?),
         ];
         if self.grid.no_apps {
             arguments.push("--no-apps".to_owned());
