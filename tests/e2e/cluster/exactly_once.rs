@@ -11,7 +11,9 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::support::{Grid, TIMEOUT, person, short_or_full, sigkill, text, wait_for};
+use crate::support::{
+    EIGHT_WORKERS, Grid, TIMEOUT, person, short_or_full, sigkill, text, wait_for,
+};
 
 /// The number of buyers for each kill.
 const BUYERS: u128 = 72;
@@ -61,7 +63,7 @@ async fn hold(http: &reqwest::Client, url: &str, buyer: Uuid, key: &str) -> Stri
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_retry_after_a_killed_leader_has_one_effect() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up(folder.path());
+    let grid = Grid::up_with_env(folder.path(), &[], &[EIGHT_WORKERS]);
     let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let id: Uuid = event_id.parse().expect("an id");

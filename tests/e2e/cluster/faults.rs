@@ -3,12 +3,14 @@
 use serde_json::{Value, json};
 
 use crate::support::sale::RunningSale;
-use crate::support::{Grid, grid as run_grid, is_running, person, sigkill, text, wait_for};
+use crate::support::{
+    EIGHT_WORKERS, Grid, grid as run_grid, is_running, person, sigkill, text, wait_for,
+};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_node_loses_no_acknowledged_write() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up(folder.path());
+    let grid = Grid::up_with_env(folder.path(), &[], &[EIGHT_WORKERS]);
     let sale = RunningSale::start(&grid, 20, 100).await;
     let victim = leader_of_most(&grid);
     let before = grid.node_pid(victim);

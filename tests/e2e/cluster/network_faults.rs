@@ -10,7 +10,7 @@ use crate::support::buyers::{Crowd, History};
 use crate::support::link::LinkState;
 use crate::support::namespaces::Namespaces;
 use crate::support::nodes::{NODES, Nodes};
-use crate::support::{sample, short_or_full, text, wait_for};
+use crate::support::{EIGHT_WORKERS, sample, short_or_full, text, wait_for};
 
 /// The number of holds that shows that one side makes progress.
 const PROGRESS_HOLDS: usize = 25;
@@ -29,7 +29,7 @@ pub(crate) struct LoadedCluster {
 
 impl LoadedCluster {
     pub(crate) async fn open(directory: &Path) -> Self {
-        Self::of(Nodes::start(directory, "--no-database").await).await
+        Self::of(Nodes::start_with(directory, "--no-database", &[EIGHT_WORKERS]).await).await
     }
 
     pub(crate) async fn of(nodes: Nodes) -> Self {

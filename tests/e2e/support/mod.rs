@@ -41,6 +41,9 @@ const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);
 /// cost of a poll and with the time waited.
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(400);
 
+/// The environment for nodes whose tasks interleave as on a large server. On a small machine, `grid up` gives each node one thread.
+pub(crate) const EIGHT_WORKERS: (&str, &str) = ("TOKIO_WORKER_THREADS", "8");
+
 /// Whether heavy tests run in their full form: `./test --full` sets `TEST_FULL=1`.
 pub(crate) fn is_full_run() -> bool {
     std::env::var_os("TEST_FULL").is_some_and(|value| value == "1")
