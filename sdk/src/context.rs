@@ -119,10 +119,11 @@ impl<'a> Context<'a> {
         #[cfg(not(target_family = "wasm"))]
         let bytes = self.call.host().claims();
         codec::from_slice(&Lent::new(bytes)).map_err(|error| {
-Error::forbidden(format!(
-"the caller's claims do not fit ({error}): check the token, and the setting gateway.identity.unit_claims"
-))
-})
+            let advice = "check the token, and the setting gateway.identity.unit_claims";
+            Error::forbidden(format!(
+                "the caller's claims do not fit ({error}): {advice}"
+            ))
+        })
     }
 
     /// Ends a user's subscriptions to this entity before any later event, also one of this call. Their client subscribes again,
