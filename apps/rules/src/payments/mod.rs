@@ -5,4 +5,5 @@ pub mod payment;
 pub mod provider_events;
 pub mod rates;
 pub mod reconciliation;
+pub(crate) mod series;
 pub mod wallet;

@@ -36,6 +36,19 @@ pub(super) struct StoredInvoice {
     pub(super) prepayments: Prepayments,
 }
 
+/// What a lapsed invoice has cost its buyer. Since feature level 32.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Lapse {
+    pub(super) invoice: u32,
+    pub(super) credit_note: u32,
+    /// Its part of the bidder's `defaulted`.
+    pub(super) unpaid: i64,
+    /// The deposit that had counted towards the invoice.
+    pub(super) applied: OnlinePayment,
+    /// The deposit that was forfeited for all of the paddle's lapses. Only its first lapse has it.
+    pub(super) forfeited: Option<OnlinePayment>,
+}
+
 /// The money received for an invoice, apart from the online payment that completes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Prepayments {

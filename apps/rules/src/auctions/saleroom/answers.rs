@@ -7,6 +7,7 @@ use uuid::Uuid;
 use super::accounts::StoredInvoice;
 use super::checks::amount;
 use super::cost::Pricing;
+use super::lot_state::Offer;
 use super::messages::{
     Answer, BID_MINOR_MAX, Catalogue, CatalogueQuery, InvoicePage, InvoiceState, LotCost,
     LotCostQuery, LotGroup, LotLine, LotNow, LotPage, LotState, NewLot, OwnLot, OwnSale,
@@ -14,7 +15,7 @@ use super::messages::{
     SaleAccountQuery, SaleCorrections, SaleHead, SaleInvoices, SalePaddles, SaleTerms, Settlement,
     SilentBid, SoldLot,
 };
-use super::state::{Offer, Sale};
+use super::state::Sale;
 use crate::common::weight::logical_size;
 use crate::ids::{Actor, UserId};
 use crate::money::Money;

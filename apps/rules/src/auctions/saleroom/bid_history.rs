@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 
 use super::live_state::EarlierBid;
+use super::lot_state::{Lead, Lot, Offer};
 use super::messages::{LotEvent, PastStep, PriceReason};
 use super::sizes::OFFER_BYTES;
-use super::state::{Lead, Lot, Offer, Sale};
+use super::state::Sale;
 use crate::common::weight::times;
 
 /// The number of replaced bids that a lot keeps. The oldest are dropped.

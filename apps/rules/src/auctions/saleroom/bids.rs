@@ -2,12 +2,13 @@
 
 use super::checks::{amount, invalid, require};
 use super::cost::{increment_at, next_on_ladder};
+use super::lot_state::Lot;
 use super::messages::{
     BID_MINOR_MAX, BidOnLot, Closing, CorrectionKind, EnterWrittenBid, LotBidTaken, LotEvent,
     LotState, PaddleKind, Rejection, SaleStage, WatchLot, WithdrawLotBid,
 };
 use super::notifications::check_queues;
-use super::state::{Lot, Sale};
+use super::state::Sale;
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
 use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_REPAIRS};

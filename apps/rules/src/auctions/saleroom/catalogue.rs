@@ -7,13 +7,14 @@ use grid_core::Timestamp;
 
 use super::checks::{self, invalid, require};
 use super::live_state::LiveState;
+use super::lot_state::{Lot, PROMOTER};
 use super::messages::{
     Change, Correction, CorrectionKind, DepositState, LOTS_MAX, LotAct, LotEvent, LotState,
     LotStatus, LotsSet, NewLot, Rejection, RunLot, SaleStage, SaleTerms,
 };
 use super::notifications::check_queues;
 use super::sizes::lot_bytes;
-use super::state::{Lot, PROMOTER, Sale, Timer};
+use super::state::{Sale, Timer};
 use super::words::{extra_words_of_lot, words_of_lot};
 use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;

@@ -15,13 +15,14 @@ use uuid::Uuid;
 use super::accounts::{Consignor, StoredStatement, paid_back};
 use super::checks::{self, CODE_BYTES_MAX, amount, batch_size, require};
 use super::cost::LotRates;
+use super::lot_state::Lot;
 use super::messages::{
     Change, ConsignorDetails, ConsignorNumbers, CorrectionKind, LOTS_MAX, MarkSellersPaid, NewLot,
     RecordedPayment, Rejection, SaleStage, SellerPayout, SetConsignors, Settlement, Statement,
     StatementLine, StatementsIssued,
 };
 use super::notifications::check_queues;
-use super::state::{Lot, Sale, Timer};
+use super::state::{Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::fold_code;

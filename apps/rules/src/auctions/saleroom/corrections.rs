@@ -7,12 +7,13 @@ use grid_core::Timestamp;
 use super::checks::{invalid, require};
 use super::consignors::user_of;
 use super::live_state::LiveState;
+use super::lot_state::Lot;
 use super::messages::{
     Change, Correction, CorrectionKind, LotEvent, LotField, NewLot, Party, PostponeSale, Rejection,
     SaleStage, SaleTerms,
 };
 use super::notifications::check_queues;
-use super::state::{Lot, PastIssuer, Recipients, Sale, Timer};
+use super::state::{PastIssuer, Recipients, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::ids::UserId;
 use crate::messages::Context;

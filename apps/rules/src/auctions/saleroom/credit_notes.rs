@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use super::accounts::OnlinePayment;
+use super::accounts::{Lapse, OnlinePayment};
 use super::checks::{self, require};
 use super::deposits::DEPOSIT_NOTE;
 use super::invoices::{InvoiceRecipient, total_of};
-use super::lapses::Lapse;
+use super::lot_state::PROMOTER;
 use super::messages::{
     CorrectInvoice, CorrectionKind, CreditInvoice, CreditReason, Exemption, InvoiceLine,
     InvoiceState, LotEvent, LotState, PaidWith, Rejection, SetExemption,
 };
 use super::notifications::check_queues;
-use super::state::{PROMOTER, Sale};
+use super::state::Sale;
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
 use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_RECOVERY, LEVEL_REPAIRS};

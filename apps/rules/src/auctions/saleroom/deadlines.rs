@@ -3,9 +3,10 @@
 use grid_core::Timestamp;
 use uuid::Uuid;
 
+use super::lot_state::{Lot, PROMOTER};
 use super::messages::{Contact, LotEvent, LotState, SaleStage};
 use super::notifications::check_queues;
-use super::state::{Lot, PROMOTER, Recipients, Sale, Timer};
+use super::state::{Recipients, Sale, Timer};
 use crate::accounts::follow::messages::LOT_REMINDER_MS;
 use crate::accounts::person::messages::MailKind;
 use crate::ids::UserId;

@@ -7,9 +7,10 @@ use uuid::Uuid;
 
 use super::accounts::{ChargeStage, OnlinePayment};
 use super::checks::require;
+use super::lot_state::PROMOTER;
 use super::messages::{DepositState, InvoiceState, PaidWith, Rejection};
 use super::notifications::check_queues;
-use super::state::{Bidder, PROMOTER, Sale, Timer};
+use super::state::{Bidder, Sale, Timer};
 use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;

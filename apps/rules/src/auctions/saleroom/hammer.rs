@@ -5,10 +5,11 @@ use std::collections::VecDeque;
 use grid_core::Timestamp;
 
 use super::checks::{invalid, require};
+use super::lot_state::{Lead, PROMOTER};
 use super::messages::{
     Channel, CorrectionKind, LotEvent, LotState, PriceReason, Rejection, RunRing,
 };
-use super::state::{Lead, PROMOTER, Sale, Timer};
+use super::state::{Sale, Timer};
 use crate::accounts::person::messages::MailKind;
 use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::UserId;

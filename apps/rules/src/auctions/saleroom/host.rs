@@ -6,9 +6,10 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::conflicts::STAFF_HISTORY_MAX;
+use super::lot_state::PROMOTER;
 use super::messages::DepositState;
 use super::space::SaleroomSpace;
-use super::state::{PROMOTER, Sale};
+use super::state::Sale;
 use crate::host::messages::Rejection;
 use crate::ids::UserId;
 use crate::messages::Context;

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use super::accounts::RefundStage;
 use super::consignors::payable;
 use super::invoices::total_of;
+use super::lot_state::{Lot, PROMOTER};
 use super::messages::{DepositState, InvoiceState, LotState, SaleStage};
-use super::state::{Lot, PROMOTER, Sale, Timer};
+use super::state::{Sale, Timer};
 
 fn ensure(condition: bool, violation: impl FnOnce() -> String) -> Result<(), String> {
     condition.then_some(()).ok_or_else(violation)

@@ -9,19 +9,20 @@ use super::accounts::{Prepayments, StoredInvoice};
 use super::checks::{self, LINE_BYTES_MAX, invalid};
 use super::cost::Pricing;
 use super::deadlines::RETRY_DELAY_MS;
+use super::lot_state::{Lot, PROMOTER};
 use super::messages::{
     Contact, CorrectionKind, Exemption, Handover, Invoice, InvoiceLine, InvoicePayment,
     InvoiceSeller, InvoiceState, LotState, NoteInvoice, Party, Rejection, SaleStage, TaxDebtor,
 };
 use super::notifications::check_queues;
-use super::state::{Lot, PROMOTER, Sale, Timer};
+use super::state::{Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::auctions::reputation::messages::MarkKind;
 use crate::feature_level::{LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::moment::Moment;
-use crate::payments::billing::{current_series, with_series};
+use crate::payments::series::{current_series, with_series};
 
 /// How long after the sale the staff can contact a bidder who may still become a buyer, in ms.
 const AFTER_SALE_MS: u64 = 30 * 86_400_000;

@@ -1,7 +1,5 @@
 //! Undoes the lapse of an invoice when the staff sells one of its lots to the same buyer again.
 
-use serde::{Deserialize, Serialize};
-
 use super::accounts::OnlinePayment;
 use super::deposits::DEPOSIT_NOTE;
 use super::messages::DepositState;
@@ -9,19 +7,6 @@ use super::state::Sale;
 use crate::auctions::reputation::messages::MarkKind;
 use crate::messages::Context;
 use crate::payments::wallet::Account;
-
-/// What a lapsed invoice has cost its buyer. Since feature level 32.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Lapse {
-    pub(super) invoice: u32,
-    pub(super) credit_note: u32,
-    /// Its part of the bidder's `defaulted`.
-    pub(super) unpaid: i64,
-    /// The deposit that had counted towards the invoice.
-    pub(super) applied: OnlinePayment,
-    /// The deposit that was forfeited for all of the paddle's lapses. Only its first lapse has it.
-    pub(super) forfeited: Option<OnlinePayment>,
-}
 
 impl Sale {
     /// The position of the lapse in which a paddle lost a lot.

@@ -1,11 +1,12 @@
 //! Floor, phone and online bids on a called lot. They compete with absentee maximums by the rules of timed lots.
 
 use super::checks::{amount, invalid, require};
+use super::lot_state::Offer;
 use super::messages::{
     BID_MINOR_MAX, Change, Channel, LateBid, LiveBidOutcome, LiveBidRecorded, LiveBidResult,
     LivePhase, LotEvent, LotState, PaddleKind, ReceivedBid, Rejection,
 };
-use super::state::{Offer, Sale};
+use super::state::Sale;
 use crate::ids::UserId;
 use crate::messages::Context;
 

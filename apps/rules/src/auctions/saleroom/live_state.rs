@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::lot_state::{Lead, Lot, Offer};
 use super::messages::{Closing, LivePhase, LiveStatus, LotState};
-use super::state::{Lead, Lot, Offer};
 use crate::common::named::is_default;
 
 /// The number of actions on one lot that the clerk can undo.

@@ -48,6 +48,7 @@ mod live_bids;
 mod live_state;
 mod lost_payments;
 mod lot_edits;
+mod lot_state;
 pub(crate) mod messages;
 mod notifications;
 mod office_answers;

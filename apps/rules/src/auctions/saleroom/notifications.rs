@@ -2,12 +2,13 @@
 
 use sha2::{Digest as _, Sha256};
 
+use super::lot_state::PROMOTER;
 use super::messages::{
     Change, DepositState, LotEvent, LotListed, LotStep, NewLot, Notice, Paddle, PaddleKind,
     PastStep, Promotion, Rejection, SaleChanged, SaleSet, SaleStage, SaleTerms,
 };
 use super::sizes::{STEP_BYTES, STEPS_KEPT_MAX};
-use super::state::{PROMOTER, Sale};
+use super::state::Sale;
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
 use crate::auctions::reputation::messages::{BidderActivity, MarkKind};
 use crate::common::hex::Hex;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::lot_state::Lot;
 use super::messages::{
     ConsignorDetails, ConsignorLine, LotState, ROWS_MAX, Rejection, SaleConsignors, StatementPage,
 };
-use super::state::{Lot, Sale};
+use super::state::Sale;
 use crate::ids::{Actor, UserId};
 
 /// The results of one consignor's lots.

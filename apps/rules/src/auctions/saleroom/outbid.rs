@@ -2,7 +2,8 @@
 //! notification with the latest price follows at the end of that time, unless the paddle leads again by then.
 
 use super::deadlines::RETRY_DELAY_MS;
-use super::state::{OutbidNotice, Sale, Timer};
+use super::lot_state::OutbidNotice;
+use super::state::{Sale, Timer};
 use crate::accounts::person::messages::MailKind;
 use crate::feature_level::{LEVEL_COMPACT_BIDS, LEVEL_REPAIRS};
 use crate::messages::Context;

@@ -15,11 +15,12 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 use sha2::{Digest as _, Sha256};
 
+use super::lot_state::PROMOTER;
 use super::messages::{
     Change, DepositState, DrawWeight, DrawnAmong, LotEvent, LotState, Promoter, PromoterDraw,
 };
 use super::sizes::draw_bytes;
-use super::state::{PROMOTER, Sale, Timer};
+use super::state::{Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::messages::Context;
 

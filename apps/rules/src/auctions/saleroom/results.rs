@@ -2,12 +2,13 @@
 
 use super::checks::{self, LINE_BYTES_MAX, amount, invalid, require};
 use super::invoices::InvoiceRecipient;
+use super::lot_state::{Lead, Offer};
 use super::messages::{
     BID_MINOR_MAX, ChangeBuyer, Channel, Correction, CorrectionKind, InvoiceState, LotEvent,
     LotState, PaddleKind, Party, PriceReason, Rejection, SaleStage, SellLot,
 };
 use super::notifications::check_queues;
-use super::state::{Lead, Offer, Sale};
+use super::state::Sale;
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::feature_level::{LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::ids::{Actor, UserId};

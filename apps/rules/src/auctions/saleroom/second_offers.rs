@@ -3,12 +3,13 @@
 
 use super::checks::{self, amount, invalid, require};
 use super::invoices::InvoiceRecipient;
+use super::lot_state::{Lead, Offer};
 use super::messages::{
     AnswerSecondOffer, BID_MINOR_MAX, CorrectionKind, LotEvent, LotState, OfferLot, PaddleKind,
     PriceReason, Rejection,
 };
 use super::notifications::check_queues;
-use super::state::{Lead, Offer, Sale, Timer};
+use super::state::{Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_RECOVERY};
 use crate::ids::UserId;

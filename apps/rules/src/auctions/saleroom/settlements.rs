@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use super::cost::{LotRates, Split, add_taxed, legacy_cost, tiered_fee};
 use super::invoices::total_of;
+use super::lot_state::Lot;
 use super::messages::{Change, InvoiceLine, InvoiceState, PaidWith, Settlement, TaxRate};
-use super::state::{Lot, Sale};
+use super::state::Sale;
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
 use crate::ids::UserId;

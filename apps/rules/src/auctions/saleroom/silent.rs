@@ -2,8 +2,9 @@
 //!
 //! Every bid counts against its paddle's limit, since any may lead once others are deleted.
 
+use super::lot_state::{Lead, Offer, PROMOTER};
 use super::messages::{Channel, PriceReason, Rejection};
-use super::state::{Lead, Offer, PROMOTER, Sale};
+use super::state::Sale;
 
 fn lead_by(paddle: u32, offer: Offer) -> Lead {
     let why = match offer.promotion {

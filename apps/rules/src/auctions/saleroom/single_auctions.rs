@@ -2,11 +2,12 @@
 //! there is none, and the price includes the tax.
 
 use super::checks::{self, invalid};
+use super::lot_state::Lead;
 use super::messages::{
     FinePercent, InvoiceAuction, LotEvent, LotState, NewLot, PriceReason, Rejection, SaleTerms,
     TaxRule, Taxes,
 };
-use super::state::{Lead, Sale};
+use super::state::Sale;
 use crate::auctions::auction::{self, AuctionSpace, AuctionView, Outcome};
 use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, AuctionId};

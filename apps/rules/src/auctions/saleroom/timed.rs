@@ -1,7 +1,8 @@
 //! The rising price of a timed or live lot. The highest maximum leads at the lowest sufficient price, and the earlier one wins a tie.
 
+use super::lot_state::{Lead, Lot, Offer};
 use super::messages::{Channel, PriceReason, Rejection};
-use super::state::{Lead, Lot, Offer, Sale};
+use super::state::Sale;
 
 /// A paddle that may lead.
 #[derive(Clone, Copy)]

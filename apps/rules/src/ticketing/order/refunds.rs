@@ -22,11 +22,11 @@ use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_RECOVERY, LEVEL_SPLIT_PAY
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
 use crate::money::Money;
-use crate::payments::billing::current_series;
 use crate::payments::payment::{
     DisputeState, Item, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, Task,
     TaskResult,
 };
+use crate::payments::series::current_series;
 use crate::payments::wallet;
 use crate::ticketing::box_office::TicketEnd;
 use crate::ticketing::on_sale::OnSales;

@@ -13,7 +13,8 @@ use crate::feature_level::{LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
 use crate::ids::{Actor, EventId, HoldId};
 use crate::messages::{Context, write};
 use crate::money::Money;
-use crate::payments::billing::{Party, current_series, with_series, within};
+use crate::payments::billing::{Party, within};
+use crate::payments::series::{current_series, with_series};
 use crate::ticketing::box_office::BoxOfficeSpace;
 use crate::ticketing::order::{Order, OrderSpace, Stage};
 
