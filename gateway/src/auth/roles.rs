@@ -69,7 +69,7 @@ impl Roles {
     }
 
     /// The names of the roles in this set.
-    pub(super) fn names(self, app_roles: &[Role]) -> Vec<String> {
+    pub(crate) fn names(self, app_roles: &[Role]) -> Vec<String> {
         let built_in = SdkRole::ALL.into_iter().map(Role::sdk);
         built_in
             .chain(GATEWAY_ROLES)

@@ -32,7 +32,7 @@ impl UnitRoleSets {
     }
 
     /// All roles of a set, as `UNIT:NAME`.
-    pub(super) fn names(&self, set: TextId) -> Vec<String> {
+    pub(crate) fn names(&self, set: TextId) -> Vec<String> {
         let joined = self.0.get(set);
         joined
             .iter()
