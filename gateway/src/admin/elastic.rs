@@ -9,7 +9,7 @@ use grid::{GridError, NodeId, Rejection, Remedy};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::guard;
+use super::dry_run::mark_dry_run;
 use crate::acts::Author;
 use crate::connection::http::{self, AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -117,10 +117,7 @@ pub(super) async fn set_placement(
             .map_or(before.never, FromIterator::from_iter),
     };
     let plan = node.placement(Some(leaders), body.dry_run, shared.grid.deadline());
-    Ok(guard::mark_dry_run(
-        ok(&or_failure(plan.await)?)?,
-        body.dry_run,
-    ))
+    Ok(mark_dry_run(ok(&or_failure(plan.await)?)?, body.dry_run))
 }
 
 pub(super) async fn release(

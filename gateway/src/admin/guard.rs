@@ -6,6 +6,7 @@ use axum::extract::Request;
 use axum::response::Response;
 
 use super::access::DenialReason;
+use super::dry_run::DryRun;
 use super::routes::{GUARDED_PREFIX, PREFIX};
 use super::table::{Access, access_of};
 use crate::auth::audit::AUDIT_LOG;
@@ -16,17 +17,6 @@ use crate::shared::Shared;
 
 /// A longer path is truncated in the audit log.
 const PATH_CHARS_MAX: usize = 200;
-
-/// Marks the response to a request that only planned a change.
-#[derive(Clone, Copy)]
-struct DryRun;
-
-pub(super) fn mark_dry_run(mut response: Response, is_dry_run: bool) -> Response {
-    if is_dry_run {
-        response.extensions_mut().insert(DryRun);
-    }
-    response
-}
 
 /// An admin request's audit record. It is logged on drop, because a change may take effect although its client has disconnected.
 pub(crate) struct AuditRecord {

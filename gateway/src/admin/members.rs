@@ -11,7 +11,7 @@ use grid::{
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
-use super::guard;
+use super::dry_run::mark_dry_run;
 use super::operate::node_id;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::{Detail, Failure};
@@ -238,7 +238,7 @@ async fn submit(shared: &Shared, change: MemberChange) -> HttpResult {
         warnings: warnings(&before, &change.action, &plan.moves),
         moves: moves(plan.moves),
     })?;
-    Ok(guard::mark_dry_run(response, change.dry_run))
+    Ok(mark_dry_run(response, change.dry_run))
 }
 
 fn warnings(before: &MembershipStatus, action: &MemberAction, moves: &[Move]) -> Vec<Warning> {

@@ -6,6 +6,7 @@
 
 mod access;
 mod clock;
+mod dry_run;
 pub mod elastic;
 pub(crate) mod extension;
 mod feature_level;

@@ -23,7 +23,7 @@ use serde_json::json;
 
 use super::{description, has_large_units, reject_if_space, require_deployed, statuses};
 use crate::acts::Author;
-use crate::admin::guard::mark_dry_run;
+use crate::admin::dry_run::mark_dry_run;
 use crate::calls::Operation;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
