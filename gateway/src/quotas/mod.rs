@@ -151,13 +151,19 @@ pub struct UnitQuota {
     salt: u64,
     /// An operator's limit for one account, in place of the settings.
     hourly: Option<u64>,
+    /// The use always succeeds. Its debt delays the caller's later uses.
+    pub(crate) may_overdraw: bool,
 }
 
 impl UnitQuota {
     /// A changed limit begins with full buckets.
     pub(crate) fn new(unit: &str, hourly: Option<u64>) -> Self {
         let salt = xxh3_64_with_seed(unit.as_bytes(), hourly.unwrap_or(0));
-        Self { salt, hourly }
+        Self {
+            salt,
+            hourly,
+            may_overdraw: false,
+        }
     }
 }
 
@@ -184,6 +190,7 @@ impl Usage {
             unit: UnitQuota {
                 salt: 0,
                 hourly: None,
+                may_overdraw: false,
             },
         }
     }
@@ -263,9 +270,18 @@ impl Quotas {
             debit(Scope::Address, network, class as u64, limits.address),
             debit(Scope::Total, 0, class as u64, limits.total),
         ];
-        let debits: SmallVec<_> = debits.into_iter().flatten().collect();
+        // Only the narrowest bucket goes into debt, so that neighbours do not repay it.
+        let (buckets, capacity_ns) = match usage.unit.may_overdraw {
+            true => (1, u64::MAX),
+            false => (debits.len(), period_ns),
+        };
+        let debits: SmallVec<_> = debits.into_iter().flatten().take(buckets).collect();
         let counters = &self.counters[usage.meter as usize];
-        counters.take(&debits, period_ns, self.started.elapsed().as_nanos() as u64)?;
+        counters.take(
+            &debits,
+            capacity_ns,
+            self.started.elapsed().as_nanos() as u64,
+        )?;
         Ok(Charge(Some((counters, debits))))
     }
 }

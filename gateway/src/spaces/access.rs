@@ -15,10 +15,12 @@ use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::errors::{failure_of, no_space};
+use super::quota::{self, operations_of};
 use super::reads::expect_space_answer;
 use crate::auth::Caller;
 use crate::calls::Operation;
 use crate::convert::now;
+use crate::effects;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 use crate::quotas;
@@ -193,8 +195,7 @@ impl Access {
         command: spaces::Command,
     ) -> Result<Done, Failure> {
         let partition = shared.grid.layout.partition_of(command.key());
-        let bytes: usize = operations_of(&command.action).iter().map(bytes_of).sum();
-        let charged = super::quota::charge(shared, caller, self, (&command.action, bytes)).await;
+        let charged = self.charge(shared, caller, &command.action).await;
         let result = match charged {
             Ok(()) => self.send(shared, key, command).await,
             Err(exceeded) => Err(exceeded),
@@ -204,6 +205,27 @@ impl Access {
             Box::pin(refresh_quotas(shared, &self.cached_unit, partition)).await;
         }
         result
+    }
+
+    async fn charge(
+        &self,
+        shared: &Shared,
+        caller: Caller,
+        action: &Action,
+    ) -> Result<(), Failure> {
+        let Err(refusal) = quota::charge(shared, caller, &self.cached_unit, action).await else {
+            return Ok(());
+        };
+        let Some((key, version)) = quota::claimed_lease(action) else {
+            return Err(refusal);
+        };
+        // The check changes nothing, so it must not turn a refusal into an unknown outcome.
+        let held = effects::scope(Box::pin(self.is_held(shared, key, version, None))).await;
+        // An outage must not cost a holder its results.
+        match held.unwrap_or_else(|failure| failure.code != ErrorCode::Forbidden) {
+            true => quota::charge_holder(shared, caller, action),
+            false => Err(refusal),
+        }
     }
 
     /// Sends and counts a command, without a charge.
@@ -270,7 +292,7 @@ impl Access {
     }
 
     /// Whether the entry is leased under `version`. Below `LEVEL_LEASES` no partition can tell, so the lease's stated end decides.
-    pub(super) async fn is_held(
+    async fn is_held(
         &self,
         shared: &Shared,
         key: &str,
@@ -345,17 +367,7 @@ impl Access {
         };
         Ok(match &command.action {
             // Shedding these would let leases lapse, and so add work under overload.
-            Action::One(one)
-                if matches!(
-                    one.edit,
-                    Edit::Ack { .. }
-                        | Edit::Renew { .. }
-                        | Edit::Release { .. }
-                        | Edit::Confirm { .. }
-                ) =>
-            {
-                operation.draining()
-            }
+            Action::One(one) if quota::needs_lease(one) => operation.draining(),
             _ => operation,
         })
     }
@@ -423,23 +435,4 @@ impl Access {
         self.cached_unit.count_call(kind, label);
         result.map_err(|rejection| failure_of(rejection, self.caller.roles))
     }
-}
-
-pub(super) fn operations_of(action: &Action) -> &[spaces::Operation] {
-    match action {
-        Action::One(operation) => std::slice::from_ref(operation),
-        Action::Batch(all) => all,
-        Action::Take(_) => &[],
-    }
-}
-
-pub(super) fn bytes_of(operation: &spaces::Operation) -> usize {
-    let payload = match &operation.edit {
-        Edit::Write { value: json, .. } | Edit::Patch { patch: json, .. } => json.as_str().len(),
-        Edit::Increment { field, by, .. } => {
-            field.as_ref().map_or(0, String::len) + by.as_str().len()
-        }
-        _ => 0,
-    };
-    operation.key.text.len() + payload
 }

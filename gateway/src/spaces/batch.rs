@@ -12,11 +12,12 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::access::{Access, bytes_of};
+use super::access::Access;
 use super::calls::{
     LEASE_MS, REQUEST_BYTES_MAX, command, operation, parse_number, parse_value, written,
 };
 use super::errors::with_batch_position;
+use super::quota::bytes_of;
 use super::views::SpaceResult;
 use crate::calls::{Call, CallContext};
 use crate::failure::Failure;

@@ -1,19 +1,39 @@
 //! Charges a space's commands so that a caller whose quota is used up can still finish their work.
+//!
+//! Ending or renewing a lease is free. A holder's writes fall back on a reserve, which the batch that ends the lease may overdraw.
+//! The account then takes no new work until the debt is repaid.
 
 use processing_unit::units::spaces::{Action, Edit, Operation, Precondition};
 
-use super::access::{Access, operations_of};
-use crate::auth::Caller;
-use crate::effects;
+use crate::auth::{Caller, Role};
 use crate::failure::Failure;
-use crate::quotas::{self, FREE_BYTES, Meter, UnitQuota, Usage};
+use crate::quotas::{self, Class, FREE_BYTES, Meter, UnitQuota, Usage};
 use crate::shared::Shared;
-use crate::units;
+use crate::units::{self, CachedUnit};
 
 /// One account's hourly bytes of progress and results beyond its quotas. Without a bound, adding an `ack` would make any write free.
 const RESULTS_RESERVE_BYTES: u64 = 1 << 30;
 
-fn needs_lease(operation: &Operation) -> bool {
+pub(super) fn operations_of(action: &Action) -> &[Operation] {
+    match action {
+        Action::One(operation) => std::slice::from_ref(operation),
+        Action::Batch(all) => all,
+        Action::Take(_) => &[],
+    }
+}
+
+pub(super) fn bytes_of(operation: &Operation) -> usize {
+    let payload = match &operation.edit {
+        Edit::Write { value: json, .. } | Edit::Patch { patch: json, .. } => json.as_str().len(),
+        Edit::Increment { field, by, .. } => {
+            field.as_ref().map_or(0, String::len) + by.as_str().len()
+        }
+        _ => 0,
+    };
+    operation.key.text.len() + payload
+}
+
+pub(super) fn needs_lease(operation: &Operation) -> bool {
     matches!(
         operation.edit,
         Edit::Ack { .. } | Edit::Release { .. } | Edit::Renew { .. } | Edit::Confirm { .. }
@@ -33,36 +53,64 @@ fn named_version(operation: &Operation) -> Option<(&str, u64)> {
     (version > 0).then_some((operation.key.text.as_str(), version))
 }
 
-async fn is_from_holder(shared: &Shared, access: &Access, operations: &[Operation]) -> bool {
-    if operations.iter().any(needs_lease) {
-        return true;
+fn ended_lease(operation: &Operation) -> Option<(&str, u64)> {
+    match operation.edit {
+        Edit::Ack { version } | Edit::Release { version } => {
+            Some((operation.key.text.as_str(), version))
+        }
+        _ => None,
     }
-    let Some((key, version)) = operations.iter().find_map(named_version) else {
-        return false;
-    };
-    // The check changes nothing, so it must not turn a refusal into an unknown outcome.
-    let held = effects::scope(Box::pin(access.is_held(shared, key, version, None))).await;
-    held.unwrap_or(false)
+}
+
+/// The key and the version of the lease that would entitle a refused command to [`charge_holder`].
+pub(super) fn claimed_lease(action: &Action) -> Option<(&str, u64)> {
+    let operations = operations_of(action);
+    let ended = operations.iter().find_map(ended_lease);
+    ended.or_else(|| operations.iter().find_map(named_version))
+}
+
+fn from_reserve(bytes: usize) -> Usage {
+    Usage {
+        // No space can have this name.
+        unit: UnitQuota::new("/results", Some(RESULTS_RESERVE_BYTES)),
+        ..Usage::of(Meter::UnitCommandBytes, bytes)
+    }
 }
 
 pub(super) async fn charge(
     shared: &Shared,
     caller: Caller,
-    access: &Access,
-    (action, bytes): (&Action, usize),
+    unit: &CachedUnit,
+    action: &Action,
 ) -> Result<(), Failure> {
     let operations = operations_of(action);
-    if !operations.is_empty() && operations.iter().all(is_free) {
+    let is_take = matches!(action, Action::Take(_));
+    if caller.roles.has(Role::SERVICE) || (!is_take && operations.iter().all(is_free)) {
         return Ok(());
     }
-    let charged = units::charge(shared, caller, &access.cached_unit, bytes).await;
-    if charged.is_ok() || !is_from_holder(shared, access, operations).await {
+    if is_take {
+        // One byte is refused only while the reserve is overdrawn.
+        quotas::charge(shared, caller, from_reserve(1)).await?;
+    }
+    let bytes: usize = operations.iter().map(bytes_of).sum();
+    let charged = units::charge(shared, caller, unit, bytes).await;
+    if charged.is_ok() || !operations.iter().any(needs_lease) {
         return charged;
     }
-    let reserve = Usage {
-        // No space can have this name.
-        unit: UnitQuota::new("/results", Some(RESULTS_RESERVE_BYTES)),
-        ..Usage::of(Meter::UnitCommandBytes, bytes.max(FREE_BYTES))
-    };
-    quotas::charge(shared, caller, reserve).await.map(drop)
+    // The lease is not checked here, so that a retry still gets the reply of the batch that has ended it.
+    let usage = from_reserve(bytes.max(FREE_BYTES));
+    quotas::charge(shared, caller, usage).await.map(drop)
+}
+
+/// Never refuses a command that ends the lease.
+pub(super) fn charge_holder(
+    shared: &Shared,
+    caller: Caller,
+    action: &Action,
+) -> Result<(), Failure> {
+    let operations = operations_of(action);
+    let bytes: usize = operations.iter().map(bytes_of).sum();
+    let mut usage = from_reserve(bytes.max(FREE_BYTES));
+    usage.unit.may_overdraw = operations.iter().any(|one| ended_lease(one).is_some());
+    quotas::charge_as(shared, (caller, Class::by_token(shared, caller)), usage).map(drop)
 }
