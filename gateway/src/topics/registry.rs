@@ -323,29 +323,33 @@ impl Registry {
     /// A write or a new version may change whom a watch handler admits. A removal takes effect before the next event is routed.
     fn note_unit_change(&mut self, change: &units::Change, cursor: Cursor) {
         let topic = |key| Topic::Declared(units::TOPIC, key);
-        let affected = match change {
-            units::Change::Activated(activation) if activation.changes_watchers => {
+        match change {
+            units::Change::Activated(activation) => {
                 for (_, stream) in self.streams.range_mut(UNIT_TOPICS) {
-                    stream.subscribers.disconnect_unless(|_| false);
+                    // A topic's unit is unknown until its first subscriber is admitted.
+                    let watchers = stream.watchers.as_ref();
+                    if watchers.is_some_and(|watchers| watchers.unit() != activation.unit) {
+                        continue;
+                    }
+                    match activation.changes_watchers {
+                        true => stream.subscribers.disconnect_unless(|_| false),
+                        false => stream.changed = cursor,
+                    }
                 }
-                return;
             }
-            units::Change::Activated(_) => UNIT_TOPICS,
-            units::Change::Stored(row) => topic(row.of.key)..=topic(row.of.key),
+            units::Change::Stored(row) => {
+                if let Some(stream) = self.streams.get_mut(&topic(row.of.key)) {
+                    stream.changed = cursor;
+                }
+            }
             units::Change::Event(event) => {
                 if let Some(user) = event.removed_subscriber()
                     && let Some(stream) = self.streams.get_mut(&topic(event.of.key))
                 {
                     stream.subscribers.disconnect_user(UserId(user));
                 }
-                return;
             }
-            units::Change::Deployed(_) | units::Change::Space(_) => {
-                return;
-            }
-        };
-        for (_, stream) in self.streams.range_mut(affected) {
-            stream.changed = cursor;
+            units::Change::Deployed(_) | units::Change::Space(_) => {}
         }
     }
 

@@ -51,6 +51,10 @@ impl Watchers {
         }
     }
 
+    pub(super) fn unit(&self) -> &str {
+        &self.call.to.unit
+    }
+
     pub(super) fn add(&mut self, key: SubscriberKey, call: &units::Call, admitted: Cursor) {
         self.callers.insert(
             key,
