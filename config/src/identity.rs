@@ -109,10 +109,10 @@ pub struct IdentitySettings {
     pub issuer: Option<String>,
     /// The IDs of the accepted tenants, if the issuer contains `{tenantid}`. Default none.
     pub tenants: Vec<String>,
-    /// The required audience of tokens, the claim `aud`. Default `spacegrid`.
+    /// The required audience of tokens, the claim `aud`. Empty for a provider that issues none: see `client`. Default `spacegrid`.
     pub audience: String,
     /// The client whose roles apply besides the realm's: `resource_access.<client>.roles`. Default none: the client
-    /// named like the audience. If set, an access token without `aud` is accepted when this lists its `client_id` or `azp`;
+    /// named like the audience. With an empty `audience`, this must list the `client_id` or `azp` of each access token;
     /// separate several with spaces.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
@@ -347,8 +347,13 @@ impl IdentitySettings {
         {
             return Some(violation);
         }
-        if self.audience.is_empty() {
-            return must_be("gateway.identity.audience", "a name");
+        if self.audience.is_empty()
+            && self
+                .client
+                .as_ref()
+                .is_none_or(|names| names.trim().is_empty())
+        {
+            return must_be("gateway.identity.audience", "a name, unless client is set");
         }
         if self.algorithms.is_empty() {
             return must_be("gateway.identity.algorithms", "at least one");

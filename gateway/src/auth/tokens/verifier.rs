@@ -92,7 +92,7 @@ impl TokenError {
             Self::Issuer => "the token is from another issuer",
             Self::Audience => "the token is for another audience",
             Self::Client => {
-                "the token has no `aud`, and gateway.identity.client does not list its `client_id` or `azp`"
+                "a token without `aud` needs an empty gateway.identity.audience, and its `client_id` or `azp` in gateway.identity.client"
             }
             Self::Claims => "the token has missing or invalid claims",
             Self::TooLong => "the token's lifetime is too long",
@@ -125,7 +125,7 @@ impl TokenError {
 struct ClaimRules {
     issuers: Vec<String>,
     audience: String,
-    /// The clients whose tokens need no `aud`.
+    /// The clients whose tokens need no `aud`. Empty if an audience is configured: a provider may withhold it to deny access.
     trusted_clients: Vec<String>,
     /// Accepted values of the claim `typ`.
     types: &'static [&'static str],
@@ -217,7 +217,7 @@ impl ClaimRules {
             issuers: settings.issuers(),
             audience,
             trusted_clients: match (&settings.client, settings.login_token) {
-                (Some(names), LoginToken::AccessToken) => {
+                (Some(names), LoginToken::AccessToken) if settings.audience.is_empty() => {
                     names.split_whitespace().map(str::to_owned).collect()
                 }
                 _ => Vec::new(),
@@ -418,7 +418,7 @@ impl Verifier {
         let claims = decode::<Claims>(token, key, &validation)
             .map_err(|error| TokenError::of(error.kind()))?
             .claims;
-        if !claims.has_audience() {
+        if rules.audience.is_empty() || !claims.has_audience() {
             let client = claims.client_without_audience().ok_or(TokenError::Claims)?;
             if !rules.trusted_clients.iter().any(|one| one == client) {
                 return Err(TokenError::Client);

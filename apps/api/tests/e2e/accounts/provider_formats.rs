@@ -60,6 +60,7 @@ async fn cognito_and_clerk_name_a_client_instead_of_an_audience() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider
         .grid(|identity| {
+            identity.audience.clear();
             identity.client = Some("web https://shop.example".to_owned());
             identity.roles_claim = "cognito:groups".to_owned();
         })
@@ -71,6 +72,7 @@ async fn cognito_and_clerk_name_a_client_instead_of_an_audience() {
         (&cognito, "client_id", json!("another"), "claims"),
         (&cognito, "token_use", json!("id"), "claims"),
         (&cognito, "aud", json!("another"), "audience"),
+        (&cognito, "aud", json!(""), "claims"),
         (&cognito, "aud", json!(7), "claims"),
         (&clerk, "sts", json!("active"), "role_missing"),
         (&clerk, "sts", json!("pending"), "claims"),
