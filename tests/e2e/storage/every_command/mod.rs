@@ -1,5 +1,5 @@
 //! Every command of the call table is sent at its size limits and repeated until its entity is full or stops growing.
-//! Then the grid takes a snapshot, restarts, and is restored from a backup.
+//! Then the grid takes a snapshot, is restored from a backup, and restarts.
 //!
 //! The cases and their notation are in `cases.toml`. `TEST_SEED` repeats a run, and `TEST_CASE` selects cases by name.
 
@@ -14,7 +14,7 @@ use app_api::CALLS;
 use reqwest::StatusCode;
 use tokio::net::TcpListener;
 
-use crate::support::{Grid, grid_command, is_full_run};
+use crate::support::{Grid, grid_command, is_full_run, wait_for};
 use cases::Case;
 use driver::Driver;
 
@@ -115,16 +115,30 @@ async fn no_command_grows_an_entity_without_bound_and_the_state_can_be_restored(
         }
         sizes
     };
-    let before = sizes(&grid).await;
+    let mut before = sizes(&grid).await;
     grid.run(&["snapshot", "take"]).done();
     let backup = path("backup").display().to_string();
     grid.run(&["backup", "create", &backup]).done();
-    grid.stop().await;
-
     restore(&backup, &path("restored"));
-    for name in ["data", "restored"] {
-        let grid = up(name, &["--no-database"]);
-        assert_eq!(sizes(&grid).await, before, "{name}");
-        grid.stop().await;
+
+    // Deadlines go on firing: an agent's presence, for example, expires after a minute. So the previous grid runs beside the
+    // next one, and a size may change only as it does there.
+    let mut previous = grid;
+    for name in ["restored", "data"] {
+        let next = up(name, &["--no-database"]);
+        wait_for("the same sizes in both grids", async || {
+            let (found, current) = (sizes(&next).await, sizes(&previous).await);
+            let mut all = found.iter().zip(before.iter().zip(&current));
+            let wrong = all.find(|(size, (old, new))| size != old && size != new);
+            if let Some((size, expected)) = wrong {
+                println!("{name} has {size:?}, which is none of {expected:?}");
+            }
+            wrong.is_none().then_some(())
+        })
+        .await;
+        before = sizes(&previous).await;
+        previous.stop().await;
+        previous = next;
     }
+    previous.stop().await;
 }
