@@ -8,9 +8,11 @@
 use sqlx::{Connection, PgConnection, Row};
 use uuid::Uuid;
 
-use super::connections::PUMP_APPLICATION;
 use super::error::WriteError;
 use crate::columns::partition_number;
+
+/// The `application_name` of the pump's sessions.
+pub(super) const PUMP_APPLICATION: &str = "spacegrid-pump";
 
 /// The advisory lock that serialises inserts of checkpoint rows. The key is arbitrary, but must be unique.
 const CLAIMS_LOCK: i64 = 0x5370_6163_6567_7264;
@@ -42,14 +44,22 @@ pub(super) async fn admit_session(
         return Ok(());
     }
     let owners = sqlx::raw_sql("SELECT DISTINCT grid_id FROM pump_checkpoint")
-        .fetch_all(connection)
+        .fetch_all(&mut *connection)
         .await?;
     for row in owners {
         let found: Uuid = row.try_get(0)?;
         if found != grid_id {
-            let foreign = WriteError::ForeignGrid {
-                found,
-                expected: grid_id,
+            let takeovers =
+                format!("SELECT 1 FROM grid_restores WHERE continued AND from_grid = '{grid_id}'");
+            let takeovers = sqlx::raw_sql(sqlx::AssertSqlSafe(takeovers))
+                .fetch_all(&mut *connection)
+                .await?;
+            let foreign = match takeovers.is_empty() {
+                true => WriteError::ForeignGrid {
+                    found,
+                    expected: grid_id,
+                },
+                false => WriteError::Replaced(found),
             };
             return Err(sqlx::Error::Configuration(Box::new(foreign)));
         }

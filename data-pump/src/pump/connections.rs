@@ -16,11 +16,9 @@ use sqlx::{Connection, Executor, PgConnection};
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use uuid::Uuid;
 
-use super::claim::admit_session;
+use super::claim::{PUMP_APPLICATION, admit_session};
 use crate::database::{Address, wait_for_outage, within};
 
-/// The `application_name` of the pump's sessions.
-pub(super) const PUMP_APPLICATION: &str = "spacegrid-pump";
 /// How long a writer waits for a free connection.
 pub(super) const ACQUIRE_WAIT: Duration = Duration::from_secs(10);
 /// The timeout for one transaction, after which its connection is discarded.

@@ -11,7 +11,8 @@ use async_recursion::async_recursion;
 use serde::Serialize;
 use sqlx::{Connection, Executor, PgConnection};
 
-use super::connections::{PUMP_APPLICATION, SESSION};
+use super::claim::PUMP_APPLICATION;
+use super::connections::SESSION;
 use crate::columns::partition_number;
 use crate::database::{Address, explain};
 

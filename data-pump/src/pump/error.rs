@@ -40,6 +40,12 @@ pub enum WriteError {
         /// The ID of this grid.
         expected: Uuid,
     },
+    /// A restore has transferred this grid's database to the grid with this ID. An operator must stop one of the two.
+    #[error(
+        "a restore has replaced this grid, and the database belongs to grid {0}. This grid sends no more payments, emails \
+         or webhooks: stop it. To keep it instead, stop the other grid, and restart this one with another database"
+    )]
+    Replaced(Uuid),
     /// Tables, columns or privileges differ from the pump's schema, so every change would be rejected. Nothing is dead-lettered.
     /// The pump resumes automatically once the schema is fixed.
     #[error(
@@ -84,6 +90,7 @@ impl WriteError {
         !matches!(
             self,
             Self::ForeignGrid { .. }
+                | Self::Replaced(_)
                 | Self::Schema { .. }
                 | Self::TooManyDeadLetters { .. }
                 | Self::RefillRejected { .. }
@@ -125,19 +132,20 @@ pub enum WriterFailure {
 }
 
 impl WriterFailure {
-    /// Whether [`admit_session`](super::claim::admit_session) found another grid's database.
-    pub(super) fn is_session_refused(&self) -> bool {
-        let (Self::Write(WriteError::Database(error)) | Self::Schema(SchemaError::Database(error))) =
-            self
-        else {
-            return false;
-        };
-        matches!(error, sqlx::Error::Configuration(cause) if cause.is::<WriteError>())
+    /// Why [`admit_session`](super::claim::admit_session) refused the session, if it did.
+    pub(super) fn session_refusal(&self) -> Option<&WriteError> {
+        match self {
+            Self::Write(WriteError::Database(sqlx::Error::Configuration(cause)))
+            | Self::Schema(SchemaError::Database(sqlx::Error::Configuration(cause))) => {
+                cause.downcast_ref::<WriteError>()
+            }
+            _ => None,
+        }
     }
 
     pub(super) fn needs_operator(&self) -> bool {
         match self {
-            _ if self.is_session_refused() => true,
+            _ if self.session_refusal().is_some() => true,
             Self::Write(error) => !error.is_retryable(),
             Self::Schema(error) => !error.is_retryable(),
             Self::ResyncNeeded => true,

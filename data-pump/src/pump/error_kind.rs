@@ -69,7 +69,7 @@ pub(super) fn access_error(error: &WriterFailure) -> Option<AccessError> {
 impl WriterErrorKind {
     pub(super) fn of(error: &WriterFailure) -> Self {
         match error {
-            _ if error.is_session_refused() => Self::ForeignDatabase,
+            _ if error.session_refusal().is_some() => Self::ForeignDatabase,
             WriterFailure::Write(WriteError::Database(error))
             | WriterFailure::Schema(
                 SchemaError::Database(error) | SchemaError::MigrationFailed(error, _),
@@ -77,7 +77,7 @@ impl WriterErrorKind {
             WriterFailure::Write(WriteError::NoConnection { .. }) | WriterFailure::TimedOut => {
                 Self::DatabaseUnreachable
             }
-            WriterFailure::Write(WriteError::ForeignGrid { .. })
+            WriterFailure::Write(WriteError::ForeignGrid { .. } | WriteError::Replaced(_))
             | WriterFailure::Schema(SchemaError::AppsMismatch { .. }) => Self::ForeignDatabase,
             WriterFailure::Write(WriteError::RefillRejected { .. }) => Self::DatabaseRefuses,
             WriterFailure::Schema(SchemaError::Migration(_) | SchemaError::TooOld { .. }) => {

@@ -156,6 +156,12 @@ impl PartitionWriter {
                 // The next session finds the pause in the checkpoint row.
                 Err(WriterFailure::Write(WriteError::Paused { .. })) => continue,
                 Err(error) => {
+                    if let Some(cause @ WriteError::Replaced(_)) = error.session_refusal()
+                        && !self.shared.client.jobs().is_fenced()
+                    {
+                        self.shared.client.jobs().fence();
+                        tracing::error!(%cause, "this grid is fenced");
+                    }
                     self.set_error_status(
                         &error.to_string(),
                         error.needs_operator(),

@@ -1,6 +1,7 @@
 //! The list of a process's jobs.
 
 use std::fmt::Display;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
@@ -19,6 +20,7 @@ pub(super) const INSTANCES_MAX: usize = 4_096;
 pub struct Jobs {
     listed: Arc<Mutex<Vec<Job>>>,
     is_held: watch::Sender<bool>,
+    is_fenced: Arc<AtomicBool>,
 }
 
 impl Jobs {
@@ -34,10 +36,21 @@ impl Jobs {
         self.is_held.send_replace(is_held);
     }
 
-    /// Whether outward effects are forbidden, because the grid is, or may be, restored and not released.
+    /// Whether outward effects are forbidden, because the grid is, or may be, restored and not released, or is fenced.
     #[must_use]
     pub fn is_held(&self) -> bool {
-        *self.is_held.borrow()
+        self.is_fenced() || *self.is_held.borrow()
+    }
+
+    /// Records that a restored grid has replaced this one. It lasts until the process ends.
+    pub fn fence(&self) {
+        self.is_fenced.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether [`Self::fence`] was called.
+    #[must_use]
+    pub fn is_fenced(&self) -> bool {
+        self.is_fenced.load(Ordering::Relaxed)
     }
 
     /// Lists a job until the last clone of its handle is dropped. Pass its loop to [`Job::run`] or [`Job::run_blocking`].

@@ -245,7 +245,7 @@ async fn a_restore_needs_consent_to_possible_loss_and_fences_the_old_grid() {
         let writers = status["partitions"].as_array().expect("a list").clone();
         let refused = |writer: &Value| {
             let error = writer["last_error"].as_str().unwrap_or_default();
-            writer["state"] == "stopped" && error.contains("belongs to grid")
+            writer["state"] == "stopped" && error.contains("a restore has replaced this grid")
         };
         writers.iter().all(refused).then_some(())
     })

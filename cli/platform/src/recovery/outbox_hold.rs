@@ -87,7 +87,10 @@ pub(crate) fn hold_jobs(node: &NodeClient) -> AbortOnDropHandle<()> {
             let nodes = node.cluster_status(Instant::now() + STATUS_INTERVAL).await;
             let held = is_held(nodes.iter().filter_map(|node| node.status.as_ref()));
             match held {
-                Some(false) => node.jobs().set_held(false),
+                Some(false) => {
+                    node.jobs().set_held(false);
+                    break;
+                }
                 Some(true) => tokio::time::sleep(STATUS_INTERVAL).await,
                 None => tokio::time::sleep(RETRY_PAUSE).await,
             }

@@ -17,7 +17,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use clap::Args;
@@ -41,6 +41,9 @@ use crate::recovery::restore_backup::{BackupReport, BackupSource, database_failu
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
 use crate::recovery::restore_partitions::{BackupState, Job, RestoredPartition, Restorer};
 use crate::recovery::torn_messages::TornMessages;
+
+/// How long a grid without a clean shutdown must stay away from its database. By default, a running pump retries twice as often.
+const RECONNECT_WAIT: Duration = Duration::from_secs(10);
 
 /// `grid restore`
 #[derive(Debug, Args)]
@@ -309,6 +312,12 @@ async fn survey(
             ArchiveError::NoKey { .. } => no_key(&error, archive_keys),
             error => error.failure(),
         })?;
+    }
+    if options.takes_database() && !missing_data.is_empty() {
+        // To the database, a grid that is cut off looks like one that was killed, until it reconnects.
+        tokio::time::sleep(RECONNECT_WAIT).await;
+        let stopped = reader.check_stopped(extent.grid_id).await;
+        stopped.map_err(ToFailure::failure)?;
     }
     reader.close().await;
     Ok((extent, missing_data))

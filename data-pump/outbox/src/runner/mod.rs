@@ -211,6 +211,7 @@ async fn scan(
         // `grid` is the grid that owns the partition's jobs. Another ID means a restore that is not yet released.
         match grid {
             _ if is_staging_id(client.grid_id()) => {}
+            _ if client.jobs().is_fenced() => continue,
             Some(grid) if grid != client.grid_id() => continue,
             Some(_) => {}
             None if page.is_empty() || client.jobs().is_held() => continue,
