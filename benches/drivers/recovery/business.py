@@ -121,9 +121,7 @@ class Business:
             self._order(site, customer, "orders/return", tickets=[ticket])
 
     def _withdraw(self, site: Site, customer: Customer) -> None:
-        # A customer repeats only a withdrawal that the wallet does not show.
-        if self._balance(site, customer.user) == BALANCE:
-            site.call("wallets/withdraw", site.token(customer.user), money=euros(customer.withdrawal))
+        site.call("wallets/withdraw", site.token(customer.user), money=euros(customer.withdrawal))
 
     def serve(self, site: Site, *timings: Timing) -> None:
         """These customers return tickets, withdraw money and request invoices, in a random order."""

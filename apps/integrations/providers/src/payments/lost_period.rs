@@ -134,6 +134,7 @@ pub(crate) async fn clear(
             }
             Clearance::Reduced(Box::new(task))
         }
+        Ok(Done::Repeated {}) => Clearance::Stop(Step::Done(encode_result(&TaskResult::Declined))),
         Ok(Done::HeldBy(id)) => {
             let why = format!("it may repeat the record {id}: see `grid reconcile list`");
             Clearance::Stop(Step::Postponed(OPERATOR_PAUSE, why))

@@ -134,6 +134,9 @@ pub struct Item {
     /// The minor units that were deducted from later refunds or payouts, by their IDs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub set_off: BTreeMap<Uuid, i64>,
+    /// The withdrawal that was declined, because it repeated this payout after its booking.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeated_by: Option<Uuid>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -246,6 +249,8 @@ pub enum Done {
     Owed(Money),
     /// The open item that an operator must resolve first.
     HeldBy(Uuid),
+    /// The withdrawal repeats a payout that the wallet has booked, and must be declined.
+    Repeated {},
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -218,6 +218,7 @@ impl ReconciliationSpace {
                 record,
                 state,
                 set_off,
+                repeated_by: None,
             },
         );
         if kind == RecordKind::Charge && state == ItemState::Booked {
@@ -249,6 +250,9 @@ impl ReconciliationSpace {
         let (entity, payment, id) = outgoing.key;
         self.retry(context, payees, entity, payment);
         let items = self.items_of(entity, payment);
+        if items.iter().any(|item| item.repeated_by == Some(id)) {
+            return Done::Repeated {};
+        }
         let mut owed = payees
             .orders
             .unsent_refund(outgoing.key)
@@ -292,9 +296,33 @@ impl ReconciliationSpace {
             }
             self.insert(item.record.key(), item);
         }
+        if owed == outgoing.money && self.claim_booked_payout(outgoing) {
+            return Done::Repeated {};
+        }
         held_by
             .filter(|_| owed.minor > 0)
             .map_or(Done::Owed(owed.with(owed.minor.max(0))), Done::HeldBy)
+    }
+
+    /// Whether a withdrawal is the first to repeat a booked payout. It may be meant as a new one, so it is not reported as paid.
+    ///
+    /// It cannot have been sent yet: a wallet books no lost payout while a withdrawal of that amount is open.
+    fn claim_booked_payout(&mut self, outgoing: &Outgoing) -> bool {
+        let (entity, payment, id) = outgoing.key;
+        let repeated = self.items_of(entity, payment).into_iter().find(|item| {
+            item.record.kind == RecordKind::Payout
+                && item.state == ItemState::Booked
+                && item.set_off.is_empty()
+                && item.repeated_by.is_none()
+                && item.record.money == Some(outgoing.money)
+                && outgoing.ordered_at.0 <= item.record.at.0 + LATE_PAYMENTS_MS
+        });
+        let Some(mut item) = repeated else {
+            return false;
+        };
+        item.repeated_by = Some(id);
+        self.insert(item.record.key(), item);
+        true
     }
 
     fn items_of(&self, entity: Uuid, payment: Uuid) -> Vec<Item> {

@@ -76,10 +76,11 @@ pub(crate) fn owed(grid: &mut TestGrid) -> Option<i64> {
             decode_task(&job.body)
             && let Some(outgoing) = Outgoing::of(job.entity, job.at.into(), &task)
         {
-            let Done::Owed(money) = submit(grid, Command::Clear(Box::new(outgoing))) else {
-                return None;
-            };
-            sum += money.minor;
+            match submit(grid, Command::Clear(Box::new(outgoing))) {
+                Done::Owed(money) => sum += money.minor,
+                Done::Repeated {} => {}
+                _ => return None,
+            }
         }
     }
     Some(sum)
@@ -144,6 +145,23 @@ fn a_lost_payout_is_booked_or_set_off_or_holds_the_wallets_payouts() {
         assert_eq!(grid.available(user(1), "EUR"), available);
         grid.check();
     }
+}
+
+#[test]
+fn only_the_first_repeat_of_a_booked_payout_is_not_sent() {
+    let mut grid = TestGrid::new();
+    grid.pay_in(user(1), 100);
+    restore(&mut grid, 1_000);
+    book(&mut grid, RecordKind::Payout, (user(1).0, LOST_ID), 20);
+    for (minor, sent) in [(5, 5), (20, 5), (20, 25)] {
+        let withdraw = Withdraw {
+            money: money(minor),
+        };
+        grid.wallet(user(1), wallet::Command::Withdraw(withdraw))
+            .expect("covered");
+        assert_eq!([owed(&mut grid), owed(&mut grid)], [Some(sent); 2]);
+    }
+    grid.check();
 }
 
 #[test]
