@@ -56,7 +56,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     );
     findings.extend(ignored(observed));
     let ends = setups.iter().flat_map(|(node, setup)| {
-        let certificates = setup.certificates.iter();
+        let certificates = setup.certificates.iter().chain(&setup.service_certificates);
         certificates.map(|certificate| (*node, certificate))
     });
     let mut reported = Vec::new();
@@ -160,6 +160,21 @@ fn expiring_certificate(node: u64, certificate: &CertificateExpiry) -> Finding {
             "then phones reject new passes",
             "get a new pass type or intermediate certificate in the Apple developer account, and replace the file".to_owned(),
         ),
+        Purpose::Export => (
+            "the export".to_owned(),
+            "then the export cannot connect to its broker",
+            "renew it with its issuer, and replace the file on every node".to_owned(),
+        ),
+        Purpose::Video => (
+            "the media server".to_owned(),
+            "then browsers and encoders refuse it",
+            "renew it with its issuer, and restart the media server between sales".to_owned(),
+        ),
+        Purpose::BackupStore => (
+            "the backup store".to_owned(),
+            "then scheduled backups may fail",
+            "put the store's new CA into the file on every node, and remove the old one".to_owned(),
+        ),
     };
     let mut evidence = vec![format!("{file}, until {}", certificate.not_after)];
     if !certificate.subject.is_empty() {
@@ -197,6 +212,7 @@ mod tests {
             // An older build has no such section.
             signals: payments.replace("none", ""),
             services: String::new(),
+            service_certificates: Vec::new(),
             certificates: certificates
                 .map(|(purpose, days_left)| CertificateExpiry {
                     purpose: *purpose,

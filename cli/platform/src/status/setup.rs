@@ -21,6 +21,8 @@ const CERTIFICATES_PAUSE: Duration = Duration::from_secs(10);
 const FILE_SETTING: &str = "_file";
 /// The most bytes of such a file that are hashed.
 const FILE_BYTES_MAX: usize = 64 << 10;
+/// A larger file for an outside service is a bundle of public roots, of which some unused one is always about to expire.
+const CHAIN_BYTES_MAX: u64 = 64 << 10;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SetupStatus {
@@ -36,6 +38,9 @@ pub(crate) struct SetupStatus {
     pub(crate) services: String,
     /// The certificates that the node presents or trusts.
     pub(crate) certificates: Vec<CertificateExpiry>,
+    /// Those for outside services. They are listed apart, because older builds cannot read their purposes.
+    #[serde(default)]
+    pub(crate) service_certificates: Vec<CertificateExpiry>,
 }
 
 /// A certificate's expiry.
@@ -64,6 +69,18 @@ pub(crate) enum Purpose {
     Clients,
     /// Signs Apple Wallet passes.
     Passes,
+    /// Authenticates the export to its broker, or the broker to the export.
+    Export,
+    /// Authenticates the media server.
+    Video,
+    /// The CA of the backup store.
+    BackupStore,
+}
+
+impl Purpose {
+    const fn is_for_service(self) -> bool {
+        matches!(self, Self::Export | Self::Video | Self::BackupStore)
+    }
 }
 
 #[derive(Debug)]
@@ -103,6 +120,13 @@ impl Setup {
                 Purpose::Passes,
                 apple.map(|apple| apple.intermediate_file.clone()),
             ),
+            (Purpose::Export, settings.export.tls_ca_file.clone()),
+            (
+                Purpose::Export,
+                settings.export.tls_certificate_file.clone(),
+            ),
+            (Purpose::Video, settings.video.tls_certificate_file.clone()),
+            (Purpose::BackupStore, settings.backup.ca_file.clone()),
         ];
         let files = files.into_iter();
         Self {
@@ -127,12 +151,17 @@ impl Setup {
             let hash = blake3::keyed_hash(self.digest_key.reveal(), section.to_string().as_bytes());
             hash.to_hex()[..16].to_owned()
         });
+        let (service_certificates, certificates) = self
+            .certificates()
+            .into_iter()
+            .partition(|certificate| certificate.purpose.is_for_service());
         SetupStatus {
             payments,
             mail,
             signals,
             services,
-            certificates: self.certificates(),
+            certificates,
+            service_certificates,
         }
     }
 
@@ -144,6 +173,9 @@ impl Setup {
             return known.clone();
         }
         let found = self.files.iter().filter_map(|(purpose, file)| {
+            if purpose.is_for_service() && fs::metadata(file).ok()?.len() > CHAIN_BYTES_MAX {
+                return None;
+            }
             // The code that uses a certificate reports it if it is unreadable.
             let certificate = certs::first_to_expire(file)?;
             Some(CertificateExpiry {
@@ -227,7 +259,11 @@ mod tests {
         let mut settings = Settings::default();
         settings.node.tls_ca_file = Some(certificates.ca());
         settings.node.tls_certificate_file = Some(certificates.node(1).0);
+        settings.export.tls_ca_file = Some(certificates.ca());
+        settings.video.tls_certificate_file = Some(certificates.node(1).0);
+        settings.backup.ca_file = Some(certificates.ca());
         let setup = Setup::new(&settings, &Value::Null, &[3; SECRET_BYTES]);
+        assert_eq!(setup.status().service_certificates.len(), 3);
         let ends = || {
             let ends = setup.status().certificates.into_iter();
             ends.map(|end| (end.purpose, end.days_left))
