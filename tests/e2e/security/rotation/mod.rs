@@ -239,11 +239,13 @@ async fn restart_with(site: &Site, nodes: &mut Nodes, old: &str, new: &str) {
         site.write(file, &format!("{} {old}\n{} {new}\n", key(OLD), key(NEW)));
     }
     for node in NODES {
+        site.drain(Some(nodes.urls()[&node].clone())).await;
         nodes.signal(node, Signal::SIGTERM);
         assert_eq!(nodes.await_exit(node).await, Some(0));
         nodes.run_node(node);
         nodes.await_ready(node).await;
     }
+    site.drain(None).await;
 }
 
 async fn rotate_own_keys(site: &Site, nodes: &mut Nodes, event_id: &str) {

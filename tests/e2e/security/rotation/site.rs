@@ -7,10 +7,11 @@ use cli_shared::private_file;
 use gateway::{IdentityKey, TokenSpec};
 use reqwest::Method;
 use serde_json::{Value, json};
+use tokio::sync::RwLock;
 
 use super::services::Services;
 use crate::support::nodes::{NODES, Nodes};
-use crate::support::{Outcome, grid, person, text, wait_for};
+use crate::support::{Outcome, grid, person, text};
 
 /// The byte that the old keys consist of. `Nodes` writes such a ticket key.
 pub(super) const OLD: u8 = 7;
@@ -38,6 +39,9 @@ pub(super) struct Site {
     folder: PathBuf,
     pub(super) services: Services,
     pub(super) urls: Vec<String>,
+    /// The URL that gets no requests. Each request holds the read lock.
+    drained: RwLock<Option<String>>,
+    sent: Cell<usize>,
     counter: Cell<usize>,
 }
 
@@ -48,6 +52,8 @@ impl Site {
             folder: folder.to_owned(),
             services,
             urls: Vec::new(),
+            drained: RwLock::new(None),
+            sent: Cell::new(0),
             counter: Cell::new(100),
         }
     }
@@ -161,8 +167,12 @@ impl Site {
         self.counter.replace(self.counter.get() + 1)
     }
 
-    /// Sends a request such as `GET /ready` on a new connection to the next node. Like the grid's clients, it repeats the
-    /// request with its idempotency key while nodes are stopping or starting. An empty token is not sent.
+    /// Like a load balancer, waits for the open requests, and then uses every node except the one at `url`.
+    pub(super) async fn drain(&self, url: Option<String>) {
+        *self.drained.write().await = url;
+    }
+
+    /// Sends a request such as `GET /ready` once, on a new connection to the next node. An empty token is not sent.
     pub(super) async fn send_with_key(
         &self,
         line: &str,
@@ -172,30 +182,28 @@ impl Site {
     ) -> (u16, Value) {
         let (method, path) = line.split_once(' ').expect("a method and a path");
         let method: Method = method.parse().expect("a method");
-        let mut urls = self
+        let drained = self.drained.read().await;
+        let urls = self
             .urls
             .iter()
-            .cycle()
-            .skip(self.next_number() % NODES.len());
-        wait_for(line, async || {
-            let url = format!("{}{path}", urls.next()?);
-            let mut request = http_client::plain().request(method.clone(), url);
-            if method != Method::GET {
-                request = request.header("idempotency-key", key.to_string());
-            }
-            if !token.is_empty() {
-                request = request.bearer_auth(token);
-            }
-            if !body.is_null() {
-                request = request.json(body);
-            }
-            let response = request.send().await.ok()?;
-            let status = response.status().as_u16();
-            let answer: Value =
-                serde_json::from_str(&response.text().await.ok()?).unwrap_or_default();
-            (!matches!(status, 503 | 504)).then_some((status, answer))
-        })
-        .await
+            .filter(|url| Some(*url) != drained.as_ref());
+        let urls: Vec<&String> = urls.collect();
+        let turn = self.sent.replace(self.sent.get() + 1);
+        let url = format!("{}{path}", urls[turn % urls.len()]);
+        let mut request = http_client::plain().request(method.clone(), url);
+        if method != Method::GET {
+            request = request.header("idempotency-key", key.to_string());
+        }
+        if !token.is_empty() {
+            request = request.bearer_auth(token);
+        }
+        if !body.is_null() {
+            request = request.json(body);
+        }
+        let response = request.send().await.expect(line);
+        let status = response.status().as_u16();
+        let answer = response.text().await.expect(line);
+        (status, serde_json::from_str(&answer).unwrap_or_default())
     }
 
     pub(super) async fn status(&self, line: &str, token: &str) -> u16 {
