@@ -11,7 +11,7 @@ use processing_unit::units::{Description, Progress, VersionInfo, check_name};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::DestructiveArgs;
+use super::args::DestructiveArgs;
 use super::cargo::module_at;
 use crate::common::confirm::{confirm, is_interactive};
 use crate::doctor::UnitListing;

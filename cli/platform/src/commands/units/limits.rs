@@ -9,7 +9,7 @@ use indicatif::HumanBytes;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::UnitNameArgs;
+use super::args::UnitNameArgs;
 use super::changes::{Subject, start, wait};
 
 #[derive(Debug, Args)]

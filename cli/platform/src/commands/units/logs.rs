@@ -12,7 +12,7 @@ use processing_unit::Moment;
 use processing_unit::units::LogLine;
 use serde::Deserialize;
 
-use super::UnitNameArgs;
+use super::args::UnitNameArgs;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

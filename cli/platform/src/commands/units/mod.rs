@@ -1,5 +1,6 @@
 //! `grid unit`: creates, deploys and inspects processing units.
 
+mod args;
 mod cargo;
 pub(super) mod changes;
 mod dev;
@@ -14,9 +15,11 @@ mod requests;
 mod tasks;
 mod types;
 
-use clap::{Args, Subcommand};
+use clap::Subcommand;
 use cli_shared::context::Context;
-use processing_unit::units::check_name;
+
+pub(super) use args::name;
+use args::{DestructiveArgs, UnitNameArgs};
 
 /// `grid unit`
 #[derive(Debug, Subcommand)]
@@ -95,26 +98,6 @@ pub(crate) enum UnitCommand {
         #[arg(long)]
         yes: bool,
     },
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct UnitNameArgs {
-    /// Name of the unit
-    #[arg(value_parser = name)]
-    name: String,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct DestructiveArgs {
-    #[command(flatten)]
-    unit: UnitNameArgs,
-    /// Do not ask for confirmation
-    #[arg(long)]
-    yes: bool,
-}
-
-pub(super) fn name(text: &str) -> Result<String, String> {
-    check_name(text).map(|()| text.to_owned())
 }
 
 pub(crate) async fn run(context: &Context, command: UnitCommand) -> anyhow::Result<()> {
