@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use rusty_s3::Credentials;
 use url::{Host, Url};
 
-use super::s3::{AttemptError, element, error_detail, with_tls_advice};
+use super::responses::{AttemptError, element, error_detail, with_tls_advice};
 
 const REQUIRED: &str = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE, AWS_ROLE_ARN and AWS_ENDPOINT_URL_STS";
 

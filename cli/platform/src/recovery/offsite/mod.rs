@@ -17,6 +17,7 @@ pub(crate) mod catalogue;
 mod credentials;
 mod directory;
 pub(crate) mod encryption;
+mod responses;
 mod retention;
 mod s3;
 pub(crate) mod schedule;

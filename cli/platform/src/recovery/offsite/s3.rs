@@ -16,6 +16,7 @@ use rusty_s3::{Bucket, Credentials, Method, UrlStyle};
 use tokio::runtime::Runtime;
 
 use super::credentials::CredentialSource;
+use super::responses::{AttemptError, element, error_detail, with_tls_advice};
 use super::store::{LOCKED, PART_BYTES, Store, Upload};
 
 /// Enough for one part at 70 kB a second.
@@ -29,10 +30,6 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 const SIGNATURE_LIFE_S: u64 = 900;
 /// A page has up to 1,000 objects.
 const PAGES_MAX: usize = 500;
-const MESSAGE_CHARS_MAX: usize = 200;
-
-/// An error, and whether a retry may help.
-pub(super) type AttemptError = (io::Error, bool);
 
 pub(super) struct S3 {
     bucket: Bucket,
@@ -204,22 +201,6 @@ impl S3 {
     }
 }
 
-/// The text of an XML element, for the responses that `rusty-s3` does not parse: errors, lists of uploads, and sessions.
-pub(super) fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
-    let (_, rest) = xml.split_once(&format!("<{name}>"))?;
-    rest.split('<').next()
-}
-
-/// A response's status, code and message, without the secrets that it may quote.
-pub(super) fn error_detail(status: u16, body: &str, secrets: &[&str]) -> String {
-    let [code, message] = ["Code", "Message"].map(|name| element(body, name).unwrap_or_default());
-    let mut detail = format!("{status} {code} {message}");
-    for secret in secrets.iter().copied().filter(|secret| !secret.is_empty()) {
-        detail = detail.replace(secret, "…");
-    }
-    detail.trim().chars().take(MESSAGE_CHARS_MAX).collect()
-}
-
 /// AWS accepts the deletion of a locked object, and adds a delete marker. Services without versions reject it, each in its own words.
 fn reports_lock(detail: &str) -> bool {
     let detail = detail.to_ascii_lowercase();
@@ -291,13 +272,6 @@ fn rejection(
         call.method, call.key
     );
     Some((io::Error::new(kind, text), may_pass))
-}
-
-pub(super) fn with_tls_advice(mut error: String) -> String {
-    if error.contains("UnknownIssuer") {
-        error.push_str("; name its CA's certificate in backup.ca_file or --store-ca-file");
-    }
-    error
 }
 
 fn not_s3(error: impl std::fmt::Display) -> io::Error {
@@ -426,13 +400,6 @@ impl Upload for S3Upload<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_unknown_authority_names_the_setting() {
-        let text = with_tls_advice("invalid peer certificate: UnknownIssuer".to_owned());
-        assert!(text.contains("backup.ca_file"), "{text}");
-        assert_eq!(with_tls_advice("refused".to_owned()), "refused");
-    }
 
     #[test]
     fn a_lock_is_distinguished_from_a_missing_permission() {
