@@ -8,11 +8,8 @@ use tokio_util::sync::CancellationToken;
 use super::Router;
 use crate::jobs::{Job, JobSpec, Jobs, remote};
 use crate::platform::monotonic_now;
-use crate::service::wire::{HOLD_PROBE, SERVICE_ROUTES};
 
 const PERIOD: Duration = Duration::from_secs(1);
-/// How long one node may take to say whether the grid is held.
-const HOLD_WAIT: Duration = Duration::from_secs(1);
 
 pub(super) static JOB_REPORTS: JobSpec = JobSpec::internal(
     "job_reports",
@@ -24,24 +21,6 @@ impl Router {
     #[must_use]
     pub fn jobs(&self) -> &Jobs {
         &self.grid_view.jobs
-    }
-
-    /// Whether outward effects are forbidden after a restore. A standalone gateway asks a node, and assumes so if none answers.
-    pub async fn is_held(&self) -> bool {
-        if self.node().is_some() {
-            return self.jobs().is_held();
-        }
-        let view = &self.grid_view;
-        for node in view.reachable() {
-            if view.transport.can_forward(node)
-                && let Ok(reply) = view
-                    .request(node, SERVICE_ROUTES, HOLD_PROBE.to_vec(), HOLD_WAIT)
-                    .await
-            {
-                return reply == HOLD_PROBE;
-            }
-        }
-        true
     }
 }
 

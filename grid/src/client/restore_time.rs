@@ -1,4 +1,4 @@
-//! Finds out when the grid was restored, also in a process without replicas.
+//! Finds out when the grid was restored and whether it is held, also in a process without replicas.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 
 use super::Router;
 use crate::node::components::Components;
-use crate::service::wire::{RESTORE_PROBE, SERVICE_ROUTES};
+use crate::service::wire::{HOLD_PROBE, RESTORE_PROBE, SERVICE_ROUTES};
 
 /// How long one node may take to answer.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
@@ -19,25 +19,46 @@ impl Router {
         if let Some(at) = self.components.as_deref().and_then(read_local) {
             return Some(at);
         }
-        let view = &self.grid_view;
         let mut fallback = None;
+        let read = |reply: &[u8]| {
+            let Some(millis) = reply.strip_prefix(RESTORE_PROBE) else {
+                // An older build, which records no restores.
+                fallback = Some(0);
+                return None;
+            };
+            <[u8; 8]>::try_from(millis).ok().map(u64::from_le_bytes)
+        };
+        let millis = self.probe_nodes(RESTORE_PROBE, read).await;
+        millis.or(fallback).map(Timestamp::from_millis)
+    }
+
+    /// Whether outward effects are forbidden after a restore. A standalone gateway asks a node, and assumes so if none answers.
+    pub async fn is_held(&self) -> bool {
+        if self.node().is_some() {
+            return self.jobs().is_held();
+        }
+        let read = |reply: &[u8]| Some(reply == HOLD_PROBE);
+        self.probe_nodes(HOLD_PROBE, read).await.unwrap_or(true)
+    }
+
+    /// Asks the reachable nodes in turn, until `read` accepts a reply.
+    async fn probe_nodes<T>(
+        &self,
+        probe: &[u8],
+        mut read: impl FnMut(&[u8]) -> Option<T>,
+    ) -> Option<T> {
+        let view = &self.grid_view;
         for node in view.reachable() {
             if view.transport.can_forward(node)
                 && let Ok(reply) = view
-                    .request(node, SERVICE_ROUTES, RESTORE_PROBE.to_vec(), PROBE_WAIT)
+                    .request(node, SERVICE_ROUTES, probe.to_vec(), PROBE_WAIT)
                     .await
+                && let Some(found) = read(&reply[..])
             {
-                let Some(millis) = reply.strip_prefix(RESTORE_PROBE) else {
-                    // An older build, which records no restores.
-                    fallback = Some(Timestamp::from_millis(0));
-                    continue;
-                };
-                if let Ok(millis) = <[u8; 8]>::try_from(millis) {
-                    return Some(Timestamp::from_millis(u64::from_le_bytes(millis)));
-                }
+                return Some(found);
             }
         }
-        fallback
+        None
     }
 }
 
