@@ -269,7 +269,10 @@ impl<'a> Compiler<'a> {
             "patternProperties" => {
                 let mut fields = Vec::new();
                 for (source, field) in members(value)? {
-                    fields.push((Pattern::parse(source)?, self.add(field, source)));
+                    fields.push((
+                        Pattern::parse(source, self.has_revised_formats)?,
+                        self.add(field, source),
+                    ));
                 }
                 Rule::MatchingFields(fields)
             }
@@ -382,7 +385,7 @@ impl<'a> Compiler<'a> {
                 let source = text(value)?;
                 Rule::Pattern(
                     truncate(source, QUOTE_BYTES_MAX).to_owned(),
-                    Pattern::parse(source)?,
+                    Pattern::parse(source, self.has_revised_formats)?,
                 )
             }
             _ => return Err("is not supported".to_owned()),

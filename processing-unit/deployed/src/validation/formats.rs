@@ -43,7 +43,7 @@ pub(super) struct Format {
 
 impl Format {
     fn new((name, source): (&'static str, String), is_revised: bool) -> Self {
-        let pattern = Pattern::parse(&format!("^({source})$")).expect("a constant pattern");
+        let pattern = Pattern::parse(&format!("^({source})$"), false).expect("a constant pattern");
         Self {
             name,
             pattern,

@@ -6,6 +6,7 @@
 
 mod check;
 mod compile;
+mod emoji;
 mod formats;
 mod pattern;
 #[cfg(test)]

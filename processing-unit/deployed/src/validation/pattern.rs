@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use super::emoji;
+
 const GROUP_DEPTH_MAX: usize = 16;
 /// The price of trying one part, besides one for each position and range.
 const PART_FUEL: usize = 8;
@@ -68,11 +70,14 @@ fn complement(mut ranges: Ranges) -> Ranges {
 
 impl Pattern {
     /// An error continues a sentence about the pattern.
-    pub(super) fn parse(source: &str) -> Result<Self, String> {
-        let mut parser = Parser(source);
+    pub(super) fn parse(source: &str, has_emoji: bool) -> Result<Self, String> {
+        let mut parser = Parser {
+            rest: source,
+            has_emoji,
+        };
         let pattern = parser.group(0)?;
         parser
-            .0
+            .rest
             .is_empty()
             .then_some(pattern)
             .ok_or_else(|| "has `)` without `(`".to_owned())
@@ -164,8 +169,12 @@ impl Pattern {
     }
 }
 
-/// Holds the unread rest of a pattern.
-struct Parser<'a>(&'a str);
+struct Parser<'a> {
+    /// The unread part of the pattern.
+    rest: &'a str,
+    /// Whether `\p{…}` may name a property of emoji.
+    has_emoji: bool,
+}
 
 fn unsupported<T>(syntax: &str) -> Result<T, String> {
     Err(format!("uses {syntax}, which is not supported"))
@@ -173,19 +182,19 @@ fn unsupported<T>(syntax: &str) -> Result<T, String> {
 
 impl Parser<'_> {
     fn skip(&mut self, token: &str) -> bool {
-        self.0
+        self.rest
             .strip_prefix(token)
-            .map(|rest| self.0 = rest)
+            .map(|rest| self.rest = rest)
             .is_some()
     }
 
     fn next(&mut self) -> Result<char, String> {
         let next = self
-            .0
+            .rest
             .chars()
             .next()
             .ok_or("ends within a group, a class or an escape")?;
-        self.0 = &self.0[next.len_utf8()..];
+        self.rest = &self.rest[next.len_utf8()..];
         Ok(next)
     }
 
@@ -196,7 +205,7 @@ impl Parser<'_> {
         let mut alternatives = Vec::new();
         while alternatives.is_empty() || self.skip("|") {
             let mut sequence = Vec::new();
-            while !self.0.is_empty() && !self.0.starts_with(['|', ')']) {
+            while !self.rest.is_empty() && !self.rest.starts_with(['|', ')']) {
                 let atom = self.atom(depth)?;
                 sequence.push(match self.quantifier() {
                     Some((min, max)) if min > max => {
@@ -212,7 +221,7 @@ impl Parser<'_> {
     }
 
     fn quantifier(&mut self) -> Option<(usize, usize)> {
-        let (counts, rest) = match self.0.split_at_checked(1)? {
+        let (counts, rest) = match self.rest.split_at_checked(1)? {
             ("*", rest) => ((0, usize::MAX), rest),
             ("+", rest) => ((1, usize::MAX), rest),
             ("?", rest) => ((0, 1), rest),
@@ -229,7 +238,7 @@ impl Parser<'_> {
             _ => return None,
         };
         // A lazy repetition matches the same texts.
-        self.0 = rest.strip_prefix('?').unwrap_or(rest);
+        self.rest = rest.strip_prefix('?').unwrap_or(rest);
         Some(counts)
     }
 
@@ -277,11 +286,11 @@ impl Parser<'_> {
     fn class(&mut self) -> Result<Ranges, String> {
         let mut ranges = Vec::new();
         while !self.skip("]") {
-            if self.0.starts_with("[:") {
+            if self.rest.starts_with("[:") {
                 return unsupported("a class such as `[:alpha:]`");
             }
             let mut part = self.next().and_then(|first| self.characters(first))?;
-            if !self.0.starts_with("-]") && self.skip("-") {
+            if !self.rest.starts_with("-]") && self.skip("-") {
                 let end = self.next().and_then(|first| self.characters(first))?;
                 match (&part[..], &end[..]) {
                     (&[(low, a)], &[(b, high)]) if low == a && b == high => {
@@ -297,6 +306,12 @@ impl Parser<'_> {
             ranges.append(&mut part);
         }
         Ok(ranges)
+    }
+
+    fn property(&mut self) -> Option<Ranges> {
+        let (name, rest) = self.rest.strip_prefix('{')?.split_once('}')?;
+        self.rest = rest;
+        emoji::ranges(name)
     }
 
     /// A literal character, or the escape that it begins.
@@ -315,9 +330,11 @@ impl Parser<'_> {
                 .chain([(0x2000, 0x200A)])
                 .collect(),
             'x' | 'u' => {
-                let parts = self.0.split_at_checked(if letter == 'x' { 2 } else { 4 });
+                let parts = self
+                    .rest
+                    .split_at_checked(if letter == 'x' { 2 } else { 4 });
                 let (digits, rest) = parts.unwrap_or_default();
-                self.0 = rest;
+                self.rest = rest;
                 let character = u32::from_str_radix(digits, 16)
                     .ok()
                     .and_then(char::from_u32);
@@ -325,6 +342,9 @@ impl Parser<'_> {
                     "has an invalid character code: write the character itself",
                 )?)]
             }
+            'p' | 'P' if self.has_emoji => self
+                .property()
+                .ok_or("uses `\\p`, which is supported only as in Zod's `z.emoji()`")?,
             // These letters stand for consecutive codes.
             _ if let Some(at) = "btnvfr".find(letter) => vec![single(char::from(8 + at as u8))],
             _ if letter.is_ascii_alphanumeric() => return unsupported(&format!("`\\{letter}`")),

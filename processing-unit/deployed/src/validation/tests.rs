@@ -229,6 +229,8 @@ const REVISED_CASES: &str = r#"
 {"format":"uri"} ; "http://[::1]:80/ü?q={a}|b" "urn:a:b" ; "http://a:b/" "http://a/%zz" "/a"
 {"format":"ipvanynetwork"} ; "::/0" "10.0.0.0/8" ; "10.0.0.0/33"
 {"format":"starts_with","pattern":"^a.*"} ; "ab" ; "b"
+{"format":"emoji","pattern":"^(\\p{Extended_Pictographic}|\\p{Emoji_Component})+$"} ; "👍🏽" "🇩🇪" ; "a👍"
+{"pattern":"^[\\p{Regional_Indicator}\\u20E3]+$"} ; "🇩🇪" ; "1"
 {"format":"file-path","contentSchema":{},"type":"string"} ; "/" ; 1"#;
 
 fn revised(json: Value) -> Definition {
