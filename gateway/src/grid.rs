@@ -1,6 +1,7 @@
 //! Routes the platform's commands and queries to their partitions.
 
 mod command_key;
+pub(crate) mod index_wait;
 pub mod scatter;
 
 use std::fmt::Debug;
@@ -17,6 +18,7 @@ use crate::failure::Failure;
 use crate::observe::CommandCounts;
 pub use command_key::CommandKey;
 pub(crate) use command_key::{CommandKeys, check_key};
+use index_wait::IndexWaiters;
 
 /// The log position and staleness of a query result.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +35,7 @@ pub struct Grid {
     /// Identifies the grid's history. A cursor is valid only within its epoch.
     pub epoch: String,
     pub command_counts: CommandCounts,
+    pub(crate) index_waiters: IndexWaiters,
     keys: CommandKeys,
     request_timeout: Duration,
 }
@@ -48,6 +51,7 @@ impl Grid {
             epoch: epoch(client.grid_id()),
             client: client.failing_fast(),
             command_counts: CommandCounts::default(),
+            index_waiters: IndexWaiters::default(),
             keys,
             request_timeout: Duration::from_millis(request_timeout_ms),
         }

@@ -121,7 +121,13 @@ impl Hub {
             Arc::clone(&subscriber.outlet),
         );
         // A resuming client is admitted again, too.
-        let (called, position) = run_watch(&self.grid, watch_call, registered).await?;
+        let mut wait = self.grid.index_waiters.start(self.grid.deadline());
+        let (called, position) = loop {
+            let (called, position) = run_watch(&self.grid, watch_call, registered).await?;
+            if !wait.pause_after(&called.outcome).await {
+                break (called, position);
+            }
+        };
         let data = output_of(called, &watch_call.to.unit, watch_call.roles)?;
         self.registry_of(topic.id())
             .add_watcher(topic, subscriber.key, watch_call, position);

@@ -27,6 +27,7 @@ use crate::auth::Caller;
 use crate::calls::{Call, CallContext, CallResponse, Operation, Permission, RawRequest, Requester};
 use crate::convert::now;
 use crate::failure::Failure;
+use crate::grid::CommandKey;
 use crate::protocol::misplaced::{EffectiveRequest, KnownFields, RequestPart};
 use crate::protocol::{shape, type_errors};
 use crate::quotas::{self, Quota};
@@ -245,12 +246,17 @@ fn run_query(
 
 async fn run(context: CallContext<'_>, kind: Kind, sent: UnitCall) -> Result<Output, Failure> {
     let (shared, mut is_retry) = (context.shared, false);
+    let mut wait = shared.grid.index_waiters.start(shared.grid.deadline());
+    let mut sent_key = None;
     loop {
         let (admitted, call) = admit(shared, &context.by.caller, kind, &sent).await?;
         let called = match kind {
-            Kind::Command => command(&context, &admitted, call).await?,
+            Kind::Command => command(&context, &admitted, call, &mut sent_key).await?,
             _ => Box::pin(query(shared, call)).await?,
         };
+        if wait.pause_after(&called.outcome).await {
+            continue;
+        }
         let is_unknown = matches!(called.outcome, Outcome::Unknown(_));
         // The partition has refused the call without running the module, so the cached version is out of date.
         if called.fuel == 0 && (is_unknown || matches!(called.outcome, Outcome::Rejected { .. })) {
@@ -287,6 +293,7 @@ fn prepare(
     admitted: &AdmittedCall,
     call: &units::Call,
     (user, partition): (UserId, PartitionId),
+    sent_key: &mut Option<CommandKey>,
 ) -> Result<Operation, Failure> {
     let (grid, unit) = (&context.shared.grid, &admitted.unit);
     if !admitted.ignored.is_empty() {
@@ -303,8 +310,11 @@ fn prepare(
         unit.count(Kind::Command, &Outcome::Busy(String::new()), 0);
         return Err(busy(who.reason(), wait_ms));
     }
-    let key = grid.command_key(user, context.by.key)?;
-    // A generated idempotency key is never reused, so it needs no fingerprint.
+    let key = match *sent_key {
+        Some(key) => key,
+        None => *sent_key.insert(grid.command_key(user, context.by.key)?),
+    };
+    // A generated idempotency key serves only one request, so it needs no fingerprint.
     let input = context
         .by
         .key
@@ -314,17 +324,19 @@ fn prepare(
     Ok(operation.id(call.to.key).text(&call.name))
 }
 
+/// The attempts of one request share `sent_key`, and only the first counts against quotas.
 async fn command(
     context: &CallContext<'_>,
     admitted: &AdmittedCall,
     call: units::Call,
+    sent_key: &mut Option<CommandKey>,
 ) -> Result<Called, Failure> {
     let (shared, unit) = (context.shared, &*admitted.unit);
     let partition = shared.grid.layout.partition_of(call.to.key);
     // Anonymous callers share one user ID, so that their keys survive a reconnection.
     let user = UserId(call.caller.unwrap_or_default());
-    let operation = prepare(context, admitted, &call, (user, partition))?;
-    let is_metered = quotas::is_subject_to_quotas(shared, &context.by.caller);
+    let is_metered = sent_key.is_none() && quotas::is_subject_to_quotas(shared, &context.by.caller);
+    let operation = prepare(context, admitted, &call, (user, partition), sent_key)?;
     let charged = match is_metered {
         true => charge(shared, context.by.caller, unit, call.input.len()).await,
         false => Ok(()),

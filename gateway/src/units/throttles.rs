@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use processing_unit::units::{Called, Outcome, Throttled};
+use processing_unit::units::{Called, Throttled};
 use uuid::Uuid;
 
 /// After a wait, one command tests whether the throttle still applies. Without its reply, the next may follow after this long.
@@ -51,8 +51,8 @@ impl Throttles {
 
     pub(super) fn record(&mut self, parties: Parties, called: &Called, now: Instant) {
         for key in keys(parties) {
-            match &called.outcome {
-                Outcome::Busy(reason) if reason == key.0.reason() => self
+            match called.outcome.throttled() {
+                Some(who) if who == key.0 => self
                     .0
                     .insert(key, now + Duration::from_millis(called.wait_ms)),
                 _ => self.0.remove(&key),

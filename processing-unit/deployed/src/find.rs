@@ -40,50 +40,62 @@ fn rejection(code: &str) -> impl Fn(String) -> Outcome {
 }
 
 impl Find {
-    /// Checks the request and the caller's rights. Returns the item with its position, and the entries to read.
+    /// Checks the caller's roles. Returns the listing or index.
     ///
     /// # Errors
     /// The outcome for the caller.
-    pub fn plan<'a>(&self, entity: &'a EntityType) -> Result<(usize, &'a Item, Bounds), Outcome> {
-        let (forbidden, invalid) = (rejection("forbidden"), rejection("bad_request"));
+    pub fn admit<'a>(&self, entity: &'a EntityType) -> Result<&'a Item, Outcome> {
         let name = &self.name;
-        let items = entity.items.iter().enumerate();
-        let public = items.filter(|(_, item)| {
-            matches!(item.kind, Kind::Index | Kind::Listing) && item.has_roles()
-        });
-        let Some((at, item)) = public.clone().find(|(_, item)| item.name == *name) else {
-            let known = quoted_list(public.map(|(_, item)| item.name.as_str()));
+        let items = entity.items.iter();
+        let public = items
+            .filter(|item| matches!(item.kind, Kind::Index | Kind::Listing) && item.has_roles());
+        let Some(item) = public.clone().find(|item| item.name == *name) else {
+            let known = quoted_list(public.map(|item| item.name.as_str()));
             return Err(Outcome::Unknown(format!(
                 "`{}` has no listing or index `{name}` with roles; it has {known}",
                 entity.name
             )));
         };
         item.admit_to(&self.prefix, self.caller, self.roles, &self.own_roles)
-            .map_err(&forbidden)?;
+            .map_err(rejection("forbidden"))?;
+        Ok(item)
+    }
+
+    /// Checks the request and the caller's rights. Returns the cursor's [`Found::shape`], the item, and the entries to read.
+    ///
+    /// # Errors
+    /// The outcome for the caller.
+    pub fn plan<'a>(
+        &self,
+        entity: &'a EntityType,
+    ) -> Result<(Option<u32>, &'a Item, Bounds), Outcome> {
+        let (forbidden, invalid) = (rejection("forbidden"), rejection("bad_request"));
+        let (item, name) = (self.admit(entity)?, &self.name);
         if !(1..=FIND_ROWS_MAX).contains(&self.range.limit) {
             return Err(invalid(format!(
                 "a page has 1 to {FIND_ROWS_MAX} rows: follow its cursor for more"
             )));
         }
+        let mut range = self.range.clone();
+        let shape = range.take_mark();
         let bounds = match &item.index {
-            None => self.range.id_bounds(&self.prefix),
+            None => range.id_bounds(&self.prefix),
             Some(index) if index.own => {
                 let message = || {
                     format!(
                         "`{name}` shows only the rows whose first field is the caller's user ID"
                     )
                 };
-                let range = self.own_range().ok_or_else(|| forbidden(message()))?;
+                let range = self.own_range(range).ok_or_else(|| forbidden(message()))?;
                 range.prefixed_bounds(index, &self.prefix)
             }
-            Some(index) => self.range.prefixed_bounds(index, &self.prefix),
+            Some(index) => range.prefixed_bounds(index, &self.prefix),
         };
-        Ok((at, item, bounds.map_err(invalid)?))
+        Ok((shape, item, bounds.map_err(invalid)?))
     }
 
-    fn own_range(&self) -> Option<Range> {
+    fn own_range(&self, mut range: Range) -> Option<Range> {
         let caller = Json::text(&self.caller?.to_string());
-        let mut range = self.range.clone();
         match range.equal.first() {
             None => range.equal.push(caller),
             Some(first) if *first == caller => {}
@@ -115,6 +127,9 @@ pub struct Found {
     /// If more rows may follow: the last position that the page covers.
     #[serde(with = "serde_bytes")]
     pub resume: Option<Vec<u8>>,
+    /// The unit version that gave the indexed values their form. `None` for a listing, and below `LEVEL_UNIT_CHANGES`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shape: Option<u32>,
 }
 
 impl Found {
@@ -136,10 +151,11 @@ impl Found {
     /// have rows before the others' later ones.
     pub fn merge(pages: impl IntoIterator<Item = Self>, range: &Range) -> Self {
         let compare = |a: &Vec<u8>, b: &Vec<u8>| if range.reverse { b.cmp(a) } else { a.cmp(b) };
-        let (mut rows, mut ends) = (Vec::new(), Vec::new());
+        let (mut rows, mut ends, mut shape) = (Vec::new(), Vec::new(), None);
         for page in pages {
             rows.extend(page.rows);
             ends.extend(page.resume);
+            shape = page.shape.or(shape);
         }
         let end = ends.into_iter().min_by(compare);
         rows.retain(|row| {
@@ -149,12 +165,17 @@ impl Found {
         rows.sort_by(|a, b| compare(&a.position, &b.position));
         let mut page = Self::collect(rows, range.limit);
         page.resume = page.resume.or(end);
+        page.shape = shape;
         page
     }
 
     /// The cursor of the next page; `None` after the last.
     #[must_use]
     pub fn next(&self) -> Option<String> {
-        self.resume.as_deref().map(cursor)
+        let position = cursor(self.resume.as_deref()?);
+        Some(match self.shape {
+            Some(shape) => format!("{position}.{shape}"),
+            None => position,
+        })
     }
 }

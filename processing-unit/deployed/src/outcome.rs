@@ -4,6 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::json::Json;
 
+// A released reply holds only the text of its reason, and is hashed. So this file both writes and recognises these texts.
+const INDEX_FILLING: &str = "is still being filled: try again later";
+const INDEX_MIGRATING: &str =
+    "waits until its rows are migrated: try again later. `grid unit logs` names any that fail";
+
 /// The result of a handler. Only [`Self::Done`] changes state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
@@ -25,6 +30,41 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    pub(crate) fn index_filling(name: &str) -> Self {
+        Self::Busy(format!("the index `{name}` {INDEX_FILLING}"))
+    }
+
+    /// The outcome of reading an index whose values a migration may still change.
+    #[must_use]
+    pub fn index_migrating(name: &str) -> Self {
+        Self::Busy(format!("the index `{name}` {INDEX_MIGRATING}"))
+    }
+
+    pub(crate) fn outdated_cursor() -> Self {
+        let text = "a deployment has changed the index since this cursor: start again without it";
+        Self::Rejected {
+            code: "bad_request".to_owned(),
+            message: text.to_owned(),
+        }
+    }
+
+    /// Whether the call needs an index that is being filled or migrated.
+    #[must_use]
+    pub fn awaits_index(&self) -> bool {
+        matches!(self, Self::Busy(reason) if reason.ends_with(INDEX_FILLING) || reason.ends_with(INDEX_MIGRATING))
+    }
+
+    /// The inverse of [`Throttled::outcome`].
+    #[must_use]
+    pub fn throttled(&self) -> Option<Throttled> {
+        let Self::Busy(reason) = self else {
+            return None;
+        };
+        [Throttled::Caller, Throttled::Entity, Throttled::Unit]
+            .into_iter()
+            .find(|who| reason == who.reason())
+    }
+
     /// The reason for logs and operators; empty after a success.
     pub(crate) fn error_text(&self) -> String {
         match self {

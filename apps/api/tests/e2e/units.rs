@@ -447,3 +447,66 @@ async fn handlers_get_the_listed_claims_and_a_removed_subscriber_gets_no_later_e
     drop(host);
     grid.stop().await;
 }
+
+/// The unit `shelf`, whose handlers `pick` and `get` scan an index. The row migrations of state version 2 always fail.
+fn shelf(state_version: u32) -> Vec<u8> {
+    let row = json!({"type": "object", "properties": {"n": {"type": "integer"}}});
+    let mut items = vec![
+        json!({"kind": "command", "name": "put", "roles": ["anyone"]}),
+        json!({"kind": "command", "name": "pick", "roles": ["anyone"]}),
+        json!({"kind": "watch", "name": "get", "roles": ["anyone"]}),
+        json!({"kind": "collection", "name": "rows", "data": row}),
+        json!({"kind": "index", "name": "by_n", "collection": "rows", "fields": ["n"], "roles": ["anyone"]}),
+    ];
+    if state_version == 2 {
+        for (name, versions) in [("up", [1, 2]), ("down", [2, 1])] {
+            items.push(json!({"kind": "row_migration", "name": name, "collection": "rows", "versions": versions}));
+        }
+    }
+    let entity = json!({"name": "bin", "state_version": state_version, "items": items});
+    let manifest = json!({"name": "shelf", "interface": 2, "entities": [entity]}).to_string();
+    let module = format!(
+        r#"(module (import "spacegrid_v2" "reply" (func $reply (param i32 i32)))
+            (import "spacegrid_v2" "put" (func $put (param i32 i32 i32 i32 i32 i32)))
+            (import "spacegrid_v2" "scan_index" (func $scan (param i32 i32 i32 i32 i32 i32 i32 i32 i32 i32 i32 i32) (result i32)))
+            (memory (export "memory") 1) (data (i32.const 0) "rowsby_n[]{{\"n\":1}}") (data (i32.const 20) {manifest:?})
+            (func (export "spacegrid_describe") (call $reply (i32.const 20) (i32.const {})))
+            (func (export "spacegrid_call") (param i32 i32)
+                (if (i32.gt_u (local.get 1) (i32.const 2)) (then unreachable))
+                (if (local.get 1)
+                    (then (drop (call $scan (i32.const 4) (i32.const 4) (i32.const 8) (i32.const 2) {} (i32.const 9))))
+                    (else (call $put (i32.const 0) (i32.const 4) (i32.const 0) (i32.const 1) (i32.const 10) (i32.const 7))))))"#,
+        manifest.len(),
+        "(i32.const 0) ".repeat(7)
+    );
+    wat::parse_str(module).expect("valid")
+}
+
+#[tokio::test]
+async fn every_kind_of_call_waits_for_a_migrating_index() {
+    let grid = Grid::with(|settings| settings.request_timeout_ms = 60_000).await;
+    let call = |kind: &str, name: &str| json!({"type": kind, "data": {"entity": "shelf/bin/a", "name": name}});
+    deploy(&grid, &shelf(1), "").await;
+    let mut client = grid.connect(person(1)).await;
+    client.data(call("unit_command", "put")).await;
+    deploy(&grid, &shelf(2), "").await;
+    let requests = [
+        call("unit_command", "pick"),
+        call("unit_query", "get"),
+        json!({"type": "unit_find", "data": {"entity_type": "shelf/bin", "name": "by_n"}}),
+        json!({"type": "subscribe", "topic": "unit", "entity": "shelf/bin/a"}),
+    ];
+    for mut request in requests {
+        request["id"] = request["type"].clone();
+        client.send_text(&request.to_string()).await;
+    }
+    change(&grid, "shelf", "rollback", json!({})).await;
+    let mut answers = 0;
+    while answers < 4 {
+        let message = client.expect().await;
+        assert_ne!(message["type"], "error", "{message}");
+        answers += u32::from(message["id"].is_string());
+    }
+    drop(client);
+    grid.stop().await;
+}

@@ -85,30 +85,43 @@ async fn serve(
         units::check_name(name).map_err(Failure::bad_request)?;
     }
     let (caller, roles, own_roles) = identity(shared, &context.by.caller, unit)?;
-    let mut unfiltered = Find {
+    let mut find = Find {
         unit: unit.to_owned(),
         entity: entity.to_owned(),
         name: request_fields.name.clone(),
+        prefix: request_fields.prefix.clone().unwrap_or_default(),
         caller,
         roles,
         own_roles,
         ..Find::default()
     };
-    unfiltered.range.limit = 1;
-    let (cached_unit, find) = if let Some(cached_unit) = shared.units.cached(unit)
-        && cached_unit.is_recent()
-        && let Ok(find) = add_conditions(&cached_unit, &unfiltered, &request_fields)
-    {
-        (cached_unit, find)
-    } else {
-        let cached_unit = shared
-            .units
-            .fetch_any(&shared.grid, unit, PartitionId(0))
-            .await?;
-        let find = add_conditions(&cached_unit, &unfiltered, &request_fields)?;
-        (cached_unit, find)
+    let mut wait = shared
+        .grid
+        .index_waiters
+        .start(context.coverage.deadline(&shared.grid));
+    let (cached_unit, (found, missing_partitions)) = loop {
+        let cached_unit = if let Some(cached_unit) = shared.units.cached(unit)
+            && cached_unit.is_recent()
+            && set_range(&cached_unit, &mut find, &request_fields).is_ok()
+        {
+            cached_unit
+        } else {
+            let cached_unit = shared
+                .units
+                .fetch_any(&shared.grid, unit, PartitionId(0))
+                .await?;
+            set_range(&cached_unit, &mut find, &request_fields)?;
+            cached_unit
+        };
+        let outcome = match fill_page(&context, &mut find).await? {
+            Ok(page) => break (cached_unit, page),
+            Err(outcome) => outcome,
+        };
+        if !wait.pause_after(&outcome).await {
+            cached_unit.count(Kind::Query, &outcome, 0);
+            return Err(rejection(outcome, &find));
+        }
     };
-    let (found, missing_partitions) = fill_page(&context, &cached_unit, find).await?;
     cached_unit.count(Kind::Query, &Outcome::Done(Json::null()), 0);
     Ok(Partial::new(
         page_of(found, &request_fields.cursor_tag()),
@@ -123,72 +136,62 @@ fn rejection(outcome: Outcome, find: &Find) -> Failure {
     }
 }
 
-/// Adds the request's conditions to a query for all rows, and checks it as the partitions will.
-fn add_conditions(
+/// Gives a query the request's conditions, and checks it as the partitions will.
+fn set_range(
     cached_unit: &CachedUnit,
-    unfiltered: &Find,
+    find: &mut Find,
     request_fields: &UnitFind,
-) -> Result<Find, Failure> {
+) -> Result<(), Failure> {
     cached_unit.require_unit()?;
     let (entity_index, entity) = cached_unit
         .interface
-        .entity(&unfiltered.entity)
+        .entity(&find.entity)
         .map_err(Failure::not_found)?;
-    let prefix = request_fields.prefix.clone().unwrap_or_default();
-    // An owner's right depends on the prefix. An index has no owners, and its prefix is valid only with the other conditions.
-    let mut probe = unfiltered.clone();
-    let mut items = entity.items.iter();
-    if items.any(|item| item.kind == Kind::Listing && item.name == probe.name) {
-        probe.prefix.clone_from(&prefix);
-    }
-    let (_, item, _) = probe
-        .plan(entity)
-        .map_err(|outcome| rejection(outcome, unfiltered))?;
-    let find = Find {
-        prefix,
-        range: request_fields.range(
-            (&cached_unit.manifest.entities[entity_index], item),
-            unfiltered.caller,
-        )?,
-        ..unfiltered.clone()
-    };
+    let item = find
+        .admit(entity)
+        .map_err(|outcome| rejection(outcome, find))?;
+    let declared = (&cached_unit.manifest.entities[entity_index], item);
+    find.range = request_fields.range(declared, find.caller)?;
     find.plan(entity)
-        .map_err(|outcome| rejection(outcome, unfiltered))?;
-    Ok(find)
+        .map_err(|outcome| rejection(outcome, find))?;
+    Ok(())
 }
 
-/// Collects a page in up to two rounds.
-/// Rows are usually spread evenly, so each partition is first asked only for its share. Also returns the number of missing
-/// partitions.
-async fn fill_page(
-    context: &CallContext<'_>,
-    cached_unit: &CachedUnit,
-    mut find: Find,
-) -> Result<(Found, usize), Failure> {
+/// A page with the number of missing partitions, or a partition's refusal.
+type Gathered = Result<(Found, usize), Outcome>;
+
+/// Collects a page in up to two rounds, and advances the query's range.
+/// Rows are usually spread evenly, so each partition is first asked only for its share.
+async fn fill_page(context: &CallContext<'_>, find: &mut Find) -> Result<Gathered, Failure> {
     let limit = find.range.limit;
     let share = match context.coverage {
         Coverage::Complete => share_of(limit as usize, context.shared.units.home_keys.len()) as u32,
         // A second round would wait for the missing partitions again.
         Coverage::Partial { .. } => limit,
     };
-    let (mut found, missing_partitions) = gather(context, cached_unit, &find, share).await?;
+    let (mut found, missing_partitions) = match gather(context, find, share).await? {
+        Ok(page) => page,
+        refused => return Ok(refused),
+    };
     find.range.limit = limit - found.rows.len() as u32;
     find.range.after = found.next();
     let has_room = find.range.limit > 0 && fitting_rows(&found) == found.rows.len();
     if share < limit && has_room && find.range.after.is_some() {
-        let (rest, _) = gather(context, cached_unit, &find, find.range.limit).await?;
+        let rest = match gather(context, find, find.range.limit).await? {
+            Ok((rest, _)) => rest,
+            refused => return Ok(refused),
+        };
         found.rows.extend(rest.rows);
         found.resume = rest.resume;
     }
-    Ok((found, missing_partitions))
+    Ok(Ok((found, missing_partitions)))
 }
 
 async fn gather(
     context: &CallContext<'_>,
-    cached_unit: &CachedUnit,
     find: &Find,
     rows_each: u32,
-) -> Result<(Found, usize), Failure> {
+) -> Result<Gathered, Failure> {
     let (shared, mut queries) = (context.shared, Vec::new());
     for home in &shared.units.home_keys {
         let query = query_partition(&shared.grid, *home, find, rows_each);
@@ -198,16 +201,19 @@ async fn gather(
     let (mut merged, mut missing_partitions) = (Found::default(), 0);
     while let Some(answer) = answers.next().await {
         match answer? {
-            Some(Answer::Find(Ok(page))) => merged = Found::merge([merged, page], &find.range),
-            Some(Answer::Find(Err(outcome))) => {
-                cached_unit.count(Kind::Query, &outcome, 0);
-                return Err(rejection(outcome, find));
+            Some(Answer::Find(Ok(page))) => {
+                // A whole migration can lie between two partitions' answers.
+                if merged.shape.zip(page.shape).is_some_and(|(a, b)| a != b) {
+                    return Ok(Err(Outcome::index_migrating(&find.name)));
+                }
+                merged = Found::merge([merged, page], &find.range);
             }
+            Some(Answer::Find(Err(outcome))) => return Ok(Err(outcome)),
             Some(_) => return Err(Failure::unexpected("a unit's page was expected")),
             None => missing_partitions += 1,
         }
     }
-    Ok((merged, missing_partitions))
+    Ok(Ok((merged, missing_partitions)))
 }
 
 async fn query_partition(

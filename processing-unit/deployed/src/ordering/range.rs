@@ -62,6 +62,15 @@ pub fn decode_cursor(cursor: &str) -> Option<Vec<u8>> {
 }
 
 impl Range {
+    /// Removes the number that follows the cursor's last dot. Such *marks* tell which version of an index a cursor is from.
+    pub(crate) fn take_mark(&mut self) -> Option<u32> {
+        let cursor = self.after.as_mut()?;
+        let dot = cursor.rfind('.')?;
+        let mark = cursor[dot + 1..].parse().ok()?;
+        cursor.truncate(dot);
+        Some(mark)
+    }
+
     /// The entries that match and follow the cursor.
     ///
     /// # Errors

@@ -295,7 +295,7 @@ pub(super) fn define(linker: &mut Linker<Host>) -> Result<(), Error> {
         EFFECT scan_index(index a, equal b, lower c, upper d, after e; flags: u32, limit: u32) => {
             let range = buffers.range([equal, lower, upper, after], flags, limit)?;
             budget_batch(frame, flags, buffers.fuel_left);
-            buffers.respond_batch(&frame.scan_index(index, &range)?)
+            buffers.respond_batch(&frame.scan_index(index, range)?)
         };
         EFFECT emit(name a, data b) => frame.emit(name, buffers.decode_to_store("an event", data, PAYLOAD_BYTES_MAX)?);
         EFFECT webhook(name a, data b) => frame.webhook(name, buffers.decode_to_store("a webhook", data, PAYLOAD_BYTES_MAX)?);

@@ -58,14 +58,14 @@ impl CapturedPage {
             .interface
             .entity(&find.entity)
             .map_err(Outcome::Unknown)?;
-        let (_, item, bounds) = find.plan(declared)?;
+        let (cursor_shape, item, bounds) = find.plan(declared)?;
         let index = versions
             .indexes(&find.entity)
             .and_then(|indexes| indexes.named(&item.name));
         let index = index.ok_or_else(|| unknown_unit(&find.unit))?;
         let summary = entities.summary(&find.unit);
         if summary.is_filling(&find.entity, index.number) {
-            return Err(Outcome::Busy(index.backfill_message()));
+            return Err(Outcome::index_filling(&index.name));
         }
         let is_switching = staged_state_version(unit, &find.entity)
             .is_some_and(|next| next != declared.state_version);
@@ -74,7 +74,13 @@ impl CapturedPage {
                 && versions.may_change(&stage.entity, &stage.shapes, index.collection.as_deref())
         });
         if index.order.is_some() && (is_switching || outdated > 0) {
-            return Err(Outcome::Busy(index.migration_message()));
+            return Err(Outcome::index_migrating(&index.name));
+        }
+        let collection = index.collection.as_deref();
+        if cursor_shape
+            .is_some_and(|shape| !versions.is_unchanged_since(&find.entity, shape, collection))
+        {
+            return Err(Outcome::outdated_cursor());
         }
         let number = index.number.to_be_bytes();
         let [start, end] = [bounds.start, bounds.end].map(|bound| [&number, &bound[..]].concat());
@@ -171,6 +177,9 @@ impl CapturedPage {
             row.transpose().map_err(|error| failure = Some(error)).ok()
         });
         let mut page = Found::collect(rows.flatten(), self.limit);
+        if self.index.order.is_some() {
+            page.shape = self.versions.cursor_shape(&self.entity);
+        }
         if page.resume.is_none() && (self.has_more || visited < self.positions.len()) {
             page.resume = self.positions[..visited].last().cloned();
         }

@@ -295,6 +295,15 @@ impl Migrator for Versions {
         })
     }
 
+    fn cursor_shape(&self, entity_type: &str) -> Option<u32> {
+        let (active, _) = self.active_shape(entity_type)?;
+        self.has_unit_changes().then_some(active)
+    }
+
+    fn is_unchanged_since(&self, entity_type: &str, shape: u32, collection: Option<&str>) -> bool {
+        self.knows_shape(entity_type, shape) && !self.may_change(entity_type, &[shape], collection)
+    }
+
     fn convert(&self, entity: &Draft, row: RowRef<'_>, cost: &mut Cost) -> Result<Json, Failure> {
         cost.fuel += CONVERSION_FUEL;
         let mut value = Json::from_checked(row.value);

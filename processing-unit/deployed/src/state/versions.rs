@@ -125,6 +125,13 @@ impl Versions {
         ))
     }
 
+    /// `false` once [`Self::prune`] has dropped the shape, and its migrations with it.
+    pub(super) fn knows_shape(&self, entity_type: &str, name: u32) -> bool {
+        self.shapes
+            .get(entity_type)
+            .is_some_and(|known| known.contains_key(&name))
+    }
+
     /// The active shape, if the entity still needs a migration to it.
     pub(super) fn pending_shape(&self, entity: &Draft) -> Option<ShapeId> {
         self.active_shape(&entity.address().entity)

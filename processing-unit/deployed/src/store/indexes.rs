@@ -43,20 +43,6 @@ impl IndexDefinition {
         collection.map_or_else(String::new, |name| [name, "/", row_key].concat())
     }
 
-    pub(crate) fn backfill_message(&self) -> String {
-        format!(
-            "the index `{}` is still being filled: try again later",
-            self.name
-        )
-    }
-
-    pub(crate) fn migration_message(&self) -> String {
-        format!(
-            "the index `{}` waits until its rows are migrated: try again later. `grid unit logs` names any that fail",
-            self.name
-        )
-    }
-
     /// Builds a row's index entry; `None` if an indexed field has no value or default. If a field cannot be indexed, sets `error`
     /// and returns an `UNINDEXED` marker, by which the unit's status counts the row as skipped.
     pub(super) fn entry(

@@ -94,6 +94,12 @@ pub(crate) trait Migrator: Send + Sync {
     /// Whether the entity may have rows in this collection that a migration has yet to change.
     fn is_converting(&self, entity: &Draft, collection: &str) -> bool;
 
+    /// The shape that the cursors of a type's indexes are marked with; `None` below `LEVEL_UNIT_CHANGES`.
+    fn cursor_shape(&self, entity_type: &str) -> Option<u32>;
+
+    /// Whether no migration between `shape` and the active one can change a collection, or the state.
+    fn is_unchanged_since(&self, entity_type: &str, shape: u32, collection: Option<&str>) -> bool;
+
     /// The value of a row in its entity's shape.
     fn convert(&self, entity: &Draft, row: RowRef<'_>, cost: &mut Cost) -> Result<Json, Failure>;
 }

@@ -3,7 +3,9 @@
 use std::sync::{Arc, LazyLock};
 
 use deployed_units::limits::{CALL_FUEL_MAX, ENTITY_BYTES_MAX, INDEX_FIELD_BYTES_MAX, Limits};
-use deployed_units::{Action, Address, Called, Cause, Change, Command, Edit, Json, Outcome, Reply};
+use deployed_units::{
+    Action, Address, Called, Cause, Change, Command, Edit, Find, Json, Outcome, Reply,
+};
 use serde_json::{Value, json};
 use test_support::modules::{FEATURES_1, FEATURES_2};
 
@@ -402,4 +404,42 @@ fn a_deleted_entity_is_gone_at_once_and_its_late_deletions_spare_its_successor()
     grid.change(UNIT, Action::Remove).unwrap();
     finish_background_work(&mut grid);
     assert_eq!((grid.describe(UNIT), grid.records().len()), (None, 0));
+}
+
+#[test]
+fn a_cursor_from_before_a_migration_is_rejected_unless_its_place_is_known() {
+    let mut grid = features_grid();
+    fill(&mut grid, BOARD, "fill", BATCH_ROWS);
+    let page = |grid: &mut Grid, after: &Value| {
+        let input = json!({"from": 0, "to": 2_000_000, "limit": 1, "after": after});
+        query(grid, BOARD, "between", input)
+    };
+    let first = page(&mut grid, &Value::Null).done();
+    let second = page(&mut grid, &first["next"]).done();
+    let mut find = Find {
+        unit: UNIT.to_owned(),
+        entity: "board".to_owned(),
+        name: "by_points".to_owned(),
+        roles: grid.roles,
+        ..Find::default()
+    };
+    find.range.limit = 1;
+    find.range.after = grid.find(&find).unwrap().next();
+    let moved = json!({"player": second["items"][0][0], "points": -1});
+    command(&mut grid, BOARD, "set", moved).done();
+    let third = page(&mut grid, &second["next"]).done();
+    assert!(grid.find(&find).is_ok());
+
+    grid.change(UNIT, upgrade()).unwrap();
+    finish_background_work(&mut grid);
+    let resumed = page(&mut grid, &first["next"]).done();
+    assert_eq!(resumed["items"][0][0], third["items"][0][0]);
+    for outcome in [
+        page(&mut grid, &second["next"]).outcome,
+        grid.find(&find).unwrap_err(),
+    ] {
+        assert!(
+            matches!(outcome, Outcome::Rejected { message, .. } if message.contains("a deployment"))
+        );
+    }
 }

@@ -12,7 +12,7 @@ use crate::interface::Kind;
 use crate::json::Json;
 use crate::limits::{CALL_FUEL_MAX, ENTITY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::names::{Address, group_of, truncate};
-use crate::ordering::{Range, cursor};
+use crate::ordering::{Range, cursor, decode_cursor};
 use crate::outcome::Outcome;
 use crate::store::cell::{self, KeyRange, RowRef};
 use crate::store::{Access, Batch, CellRef, Cost, Draft, IndexDefinition, StoredRow};
@@ -246,7 +246,37 @@ impl Frame {
         self.batch(range, None, (reverse, limit))
     }
 
-    pub(crate) fn scan_index(&mut self, name: &[u8], range: &Range) -> Result<Batch, Stop> {
+    /// Removes the marks from a range's cursor, and rejects one that no longer means the same place. Returns the shape for new marks.
+    fn check_cursor(
+        &self,
+        index: &IndexDefinition,
+        range: &mut Range,
+    ) -> Result<Option<u32>, Stop> {
+        let (draft, Some(scope)) = (self.draft()?, &self.scope) else {
+            return Ok(None);
+        };
+        let (entity, collection) = (&draft.address().entity, index.collection.as_deref());
+        let active = scope.migrator.cursor_shape(entity);
+        if active.is_some()
+            && let (Some(shape), Some(number)) = (range.take_mark(), range.take_mark())
+            && !(number == index.number
+                && scope.migrator.is_unchanged_since(entity, shape, collection))
+        {
+            // Handlers may store cursors, so one stays valid while its row has the same indexed values.
+            let entry = range
+                .after
+                .as_deref()
+                .and_then(decode_cursor)
+                .unwrap_or_default();
+            let key = [&index.prefix()[..], &entry[..]].concat();
+            if draft.get(&key).is_none() {
+                return Err(Outcome::outdated_cursor());
+            }
+        }
+        Ok(active)
+    }
+
+    pub(crate) fn scan_index(&mut self, name: &[u8], mut range: Range) -> Result<Batch, Stop> {
         if self.kind() == Some(Kind::Migration) {
             return Err(interface_error(
                 "a migration cannot use an index: scan the collection",
@@ -262,13 +292,14 @@ impl Frame {
             )));
         };
         if draft.totals().generation < index.number {
-            return Err(Outcome::Busy(index.backfill_message()));
+            return Err(Outcome::index_filling(&index.name));
         }
         if let (Some(scope), Some(collection)) = (&self.scope, &index.collection)
             && scope.migrator.is_converting(draft, collection)
         {
-            return Err(Outcome::Busy(index.migration_message()));
+            return Err(Outcome::index_migrating(&index.name));
         }
+        let shape = self.check_cursor(index, &mut range)?;
         // The cursor and the values usually come from the caller's input.
         let bounds = range.bounds(order).map_err(|message| Outcome::Rejected {
             code: "bad_request".to_owned(),
@@ -276,11 +307,17 @@ impl Frame {
         })?;
         let [start, end] =
             [bounds.start, bounds.end].map(|bound| [&index.prefix(), &bound[..]].concat());
-        self.batch(
+        let mut batch = self.batch(
             cell::between(&start, &end),
             Some(index),
             (range.reverse, range.limit),
-        )
+        )?;
+        if let (Some(next), Some(shape)) = (&mut batch.next, shape)
+            && !next.is_empty()
+        {
+            *next = format!("{next}.{}.{shape}", index.number);
+        }
+        Ok(batch)
     }
 
     /// Directs the following imports to a member of the called entity's group.
