@@ -21,7 +21,15 @@ pub struct Unit {
 impl Unit {
     pub(crate) fn run(&self, host: &dyn Host, entity: usize, item: usize) -> Result {
         let (call, entity) = (Call::new(host), &self.entities[entity]);
-        if let Some(run) = entity.items[item].kind.run {
+        // The numbers after the items' own select their decoders, and then the state's.
+        let run = match item.checked_sub(entity.items.len()) {
+            None => entity.items[item].kind.run,
+            Some(at) => entity
+                .items
+                .get(at)
+                .map_or(Some(entity.decode), |one| one.decode),
+        };
+        if let Some(run) = run {
             run(&mut Context::new(&call, entity.name))?;
         }
         call.rejection.into_inner().map_or(Ok(()), Err)
@@ -53,6 +61,7 @@ pub struct EntityType {
     pub state_version: u32,
     pub is_grouped: bool,
     pub state: fn() -> Schemas,
+    pub decode: fn(&mut Context<'_>) -> Result,
     pub items: &'static [Item],
 }
 
@@ -70,6 +79,8 @@ pub struct Item {
     /// An index's fields, each as a path.
     pub fields: &'static [&'static [&'static str]],
     pub kind: Kind,
+    /// Reads a collection's row or a timer's input.
+    pub decode: Option<fn(&mut Context<'_>) -> Result>,
 }
 
 impl Item {
@@ -160,6 +171,7 @@ macro_rules! unit {
                     state_version: [$($version,)? 1][0],
                     is_grouped: !stringify!($($grouped)?).is_empty(),
                     state: $crate::internal::describe_state::<$State>,
+                    decode: $crate::internal::decode::<$State>,
                     items: &[$($crate::internal::Item {
                         name: stringify!($name),
                         description: concat!($($doc, "\n",)*),
@@ -170,6 +182,7 @@ macro_rules! unit {
                         targets: &[$($(stringify!($collection)),+)?],
                         fields: &[$($(&[$(stringify!($field)),+]),+)?],
                         kind: $crate::__kind!($kind $name [$($($target)::+)?] $State $($(, $Data)+)? $(, $Output)?),
+                        decode: $crate::__decoder!($kind $($($Data),+)?),
                     },)*],
                 },)+],
             }
@@ -199,6 +212,20 @@ macro_rules! __collection {
     };
     (index [] $Row:ty) => {
         Some(<$Row as $crate::Row>::COLLECTION)
+    };
+    ($($other:tt)*) => {
+        None
+    };
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __decoder {
+    (collection $Data:ty) => {
+        Some($crate::internal::decode::<$Data>)
+    };
+    (timer $Data:ty) => {
+        Some($crate::internal::decode::<$Data>)
     };
     ($($other:tt)*) => {
         None

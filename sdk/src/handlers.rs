@@ -147,3 +147,11 @@ where
     }
     Ok(())
 }
+
+/// Tells a dry run whether the input is a readable `T`.
+pub fn decode<T: DeserializeOwned>(context: &mut Context<'_>) -> Result {
+    let bytes = Lent::new(context.call.host().input());
+    codec::from_slice::<T>(&bytes)
+        .map(drop)
+        .map_err(|error| Error::bad_request(error.to_string()))
+}

@@ -76,7 +76,7 @@ pub mod prelude {
 #[doc(hidden)]
 pub mod internal {
     pub use crate::declare::{EntityType, Item, Kind, StandardRoles};
-    pub use crate::handlers::{command, migration, query, reply, row_migration, task};
+    pub use crate::handlers::{command, decode, migration, query, reply, row_migration, task};
     pub use crate::manifest::{
         Schemas, describe_command, describe_data, describe_query, describe_service, describe_state,
     };

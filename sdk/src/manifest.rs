@@ -117,7 +117,7 @@ fn item(item: &Item) -> Value {
     if let Some(collection) = item.collection {
         described["collection"] = collection.into();
     }
-    if item.kind.name == "migration" && !item.targets.is_empty() {
+    if item.kind.name == "migration" {
         described["converts"] = item.targets.into();
     }
     if !item.fields.is_empty() {
@@ -155,6 +155,7 @@ impl Unit {
         let mut described = json!({"name": self.name, "entities": entities});
         if IS_INTERFACE_2 {
             described["interface"] = 2.into();
+            described["decodes_values"] = true.into();
         }
         if !self.roles.is_empty() {
             described["roles"] = self.roles.into();

@@ -114,7 +114,7 @@ impl Version {
                 (kind == "row_migration").then_some("lines"),
             );
             for (name, versions) in [("up", [new - 1, new]), ("down", [new, new - 1])] {
-                items.push(json!({"kind": kind, "name": name, "collection": collection, "versions": versions}));
+                items.push(json!({"kind": kind, "name": name, "collection": collection, "versions": versions, "converts": []}));
             }
         }
         json!({"name": "shop", "interface": 2, "entities": [{"name": "cart", "state_version": self.state_version, "items": items}]})

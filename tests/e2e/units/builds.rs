@@ -5,10 +5,30 @@ use std::process::Command;
 
 use serde_json::json;
 
-use super::deploy;
+use super::{deploy, try_deploy};
 use crate::support::{Grid, grid_command};
 
 const TARGET: &str = "wasm32-unknown-unknown";
+
+/// Uses the parts of the SDK that only a real module reaches. It stores values that fit their schema, but not their decoder.
+const PICKY: &str = r#"
+use spacegrid_sdk::prelude::*;
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+struct Even { #[serde(deserialize_with = "even")] n: u32 }
+#[derive(Deserialize)]
+struct Claims { team: Option<String> }
+fn even<'de, D: serde::Deserializer<'de>>(from: D) -> std::result::Result<u32, D::Error> {
+    Some(u32::deserialize(from)?).filter(|n| n % 2 == 0).ok_or_else(|| serde::de::Error::custom("odd"))
+}
+fn store(state: &mut Even, context: &mut Context, (): ()) -> Result<Vec<Option<String>>> {
+    state.n = 1;
+    context.put("good", &Even { n: 2 });
+    context.put("bad", &Even { n: 3 });
+    context.remove_subscriber("00000000-0000-4000-8000-000000000001");
+    Ok(vec![context.claims::<Claims>()?.team])
+}
+unit! { name = "picky"; entity jar(Even) { command store for Anyone; collection rows(Even); } }
+"#;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
@@ -98,6 +118,8 @@ async fn a_new_project_and_the_examples_build_pass_their_tests_and_deploy() {
     cargo(&project, &["test"]);
     cargo(&root().join("examples/seats"), &["test", "--locked"]);
     cargo(&parking, &["test", "--locked", "--features=v2"]);
+    std::fs::write(project.join("src/lib.rs"), PICKY).expect("written");
+    let picky = build(&project, "serde_unit", &[]);
 
     let grid = Grid::up_with(&folder.path().join("data"), &["--nodes=1", "--no-database"]);
     let release = project.join(format!("target/{TARGET}/release"));
@@ -134,5 +156,12 @@ async fn a_new_project_and_the_examples_build_pass_their_tests_and_deploy() {
 
     deploy(&grid, &seats, &["--service=payments="]);
     assert_eq!(call(&["seats/show/a", "terms"])["seats"], 0);
+
+    deploy(&grid, &picky, &[]);
+    assert_eq!(call(&["picky/jar/a", "store"]), json!([null]));
+    let report = try_deploy(&grid, &picky, &["--dry-run"]).json;
+    for part in ["jar", "jar/rows"] {
+        assert_eq!(report["findings"]["fails"][part]["count"], 1, "{report}");
+    }
     grid.stop().await;
 }

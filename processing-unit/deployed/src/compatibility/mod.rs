@@ -145,14 +145,23 @@ fn migrations(entity: &EntityManifest, from: u32, to: u32) -> Option<Vec<&ItemMa
 
 /// The collections that a migration converts. `None` is the state.
 fn targets(step: &ItemManifest) -> impl Iterator<Item = Option<&str>> {
-    let named = step.converts.iter().map(|name| Some(name.as_str()));
+    let named = step
+        .converts
+        .iter()
+        .flatten()
+        .map(|name| Some(name.as_str()));
     named.chain([step.item.collection.as_deref()])
 }
 
+/// An older module could not name its collections, so its migration counts for all that it can see: none beside a row migration.
 fn converts(steps: &[&ItemManifest], collection: Option<&str>) -> bool {
-    steps
-        .iter()
-        .any(|step| targets(step).any(|target| target == collection))
+    steps.iter().any(|step| {
+        let is_row_migration = |other: &&ItemManifest| {
+            other.item.kind == Kind::RowMigration && other.item.versions == step.item.versions
+        };
+        targets(step).any(|target| target == collection)
+            || (step.converts.is_none() && !steps.iter().any(is_row_migration))
+    })
 }
 
 fn state_breaks(old: &EntityManifest, new: &EntityManifest, steps: &[&ItemManifest]) -> Vec<Break> {

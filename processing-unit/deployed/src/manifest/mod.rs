@@ -72,9 +72,9 @@ pub struct ItemManifest {
     /// The payload schema of a timer, message, collection row, event or webhook, or of a reply's context.
     #[serde(default = "any")]
     pub data: Value,
-    /// The collections that a migration converts besides the state.
+    /// The collections that a migration converts besides the state. `None` in older modules, whose migrations may convert any.
     #[serde(default)]
-    pub converts: Vec<String>,
+    pub converts: Option<Vec<String>>,
 }
 
 const fn any() -> Value {
@@ -217,7 +217,11 @@ impl EntityManifest {
             let is_row_step = |other: &ItemManifest| {
                 other.item.kind == Kind::RowMigration && other.item.versions == versions
             };
-            if !declared.converts.is_empty() && self.items.iter().any(is_row_step) {
+            let names_rows = declared
+                .converts
+                .as_ref()
+                .is_some_and(|all| !all.is_empty());
+            if names_rows && self.items.iter().any(is_row_step) {
                 return Err(format!(
                     "`{name}` cannot convert rows in a step with row migrations: give each collection a row migration"
                 ));

@@ -211,7 +211,7 @@ impl SpaceManifest {
             input: true.into(),
             output: true.into(),
             data: true.into(),
-            converts: Vec::new(),
+            converts: None,
         });
         let mut entity = EntityManifest {
             name: ENTRY_TYPE.to_owned(),

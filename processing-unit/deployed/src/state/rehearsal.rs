@@ -18,10 +18,13 @@ use super::sweep::{BYTE_FUEL, CELL_FUEL, INDEX_WEIGHT, check_growth};
 use super::versions::Versions;
 use crate::findings::{Impact, StoredType, judge_migration};
 use crate::interface::Kind;
-use crate::limits::TEXT_BYTES_MAX;
+use crate::limits::{CALL_FUEL_MAX, TEXT_BYTES_MAX};
 use crate::manifest::Manifest;
 use crate::names::{Address, truncate};
+use crate::ordering::extract;
+use crate::outcome::Outcome;
 use crate::release::Release;
+use crate::runtime::Frame;
 use crate::store::{CellRef, Cost, Draft, Entity, EntityName, Migrator, cell};
 
 /// The values that a report names for each impact and part. It counts all of them.
@@ -64,13 +67,16 @@ pub struct AffectedValue {
     pub reason: String,
 }
 
+/// The numbers of an entity type and an item, for which a module only decodes its input as a stored value.
+type Decoder = (usize, usize);
+
 /// A dry run under way.
 pub struct Rehearsal {
     release: Arc<Release>,
     epoch: u64,
     now: Timestamp,
     /// By part.
-    types: BTreeMap<String, StoredType>,
+    types: BTreeMap<String, (StoredType, Option<Decoder>)>,
     /// The parts that the active version declares.
     active_parts: BTreeSet<String>,
     /// The current partition's versions after the deployment, and the fuel of its background pass so far.
@@ -82,11 +88,12 @@ pub struct Rehearsal {
     report: RehearsalReport,
 }
 
-fn parts(manifest: &Manifest) -> BTreeMap<String, &Value> {
+fn parts(manifest: &Manifest) -> BTreeMap<String, (&Value, Decoder)> {
     let mut parts = BTreeMap::new();
-    for entity in &manifest.entities {
-        parts.insert(entity.name.clone(), &entity.state);
-        for declared in &entity.items {
+    for (number, entity) in manifest.entities.iter().enumerate() {
+        let items = entity.items.len();
+        parts.insert(entity.name.clone(), (&entity.state, (number, 2 * items)));
+        for (at, declared) in entity.items.iter().enumerate() {
             let mark = match declared.item.kind {
                 Kind::Collection => "",
                 Kind::Timer => "@",
@@ -94,7 +101,7 @@ fn parts(manifest: &Manifest) -> BTreeMap<String, &Value> {
             };
             parts.insert(
                 format!("{}/{mark}{}", entity.name, declared.item.name),
-                &declared.data,
+                (&declared.data, (number, items + at)),
             );
         }
     }
@@ -118,8 +125,9 @@ impl Rehearsal {
     pub fn new(release: Arc<Release>, epoch: u64, now: Timestamp) -> Result<Self, String> {
         let manifest = Manifest::parse(&release.manifest)?;
         let mut types = BTreeMap::new();
-        for (part, schema) in parts(&manifest) {
-            types.insert(part, StoredType::new(schema)?);
+        let decodes = extract::field(release.manifest.as_str(), "decodes_values") == Some("true");
+        for (part, (schema, decoder)) in parts(&manifest) {
+            types.insert(part, (StoredType::new(schema)?, decodes.then_some(decoder)));
         }
         Ok(Self {
             release,
@@ -289,12 +297,28 @@ impl Rehearsal {
     fn judge(&self, address: &Address, key: &str, value: &str) -> Option<(Impact, String)> {
         let part = part_of(address, key);
         match self.types.get(&part) {
-            Some(declared) => declared.judge(value),
+            Some((declared, decoder)) => decoder
+                .and_then(|decoder| self.decode(decoder, value))
+                .or_else(|| declared.judge(value)),
             None => self
                 .active_parts
                 .contains(&part)
                 .then(|| (Impact::LosesData, format!("the module lacks `{part}`"))),
         }
+    }
+
+    /// A schema does not show what a custom decoder rejects, so the module reads the value itself.
+    fn decode(&self, (entity, item): Decoder, value: &str) -> Option<(Impact, String)> {
+        let frame = Frame::for_row(&self.release, entity, value.into());
+        let reason = match self.release.program.run(item, frame, CALL_FUEL_MAX).outcome {
+            Outcome::Done(_) => return None,
+            Outcome::Rejected { message, .. } => message,
+            other => other.error_text(),
+        };
+        Some((
+            Impact::Fails,
+            format!("the module cannot read it: {reason}"),
+        ))
     }
 
     fn record(&mut self, address: &Address, key: &str, finding: Option<(Impact, String)>) {

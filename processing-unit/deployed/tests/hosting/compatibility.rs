@@ -421,20 +421,24 @@ fn a_release_of_interface_1_keeps_its_bytes_in_snapshots() {
 #[test]
 fn a_migration_of_the_state_covers_only_the_collections_that_it_names() {
     let old = shop(&[]).unwrap();
-    let with =
-        |up: &[&str], down: &[&str]| {
-            shop(&[
-("/state_version", json!(2)),
-("/items/0/data/required", json!(["price"])),
-("/items/-", json!({"kind": "migration", "name": "up", "converts": up, "versions": [1, 2]})),
-("/items/-", json!({"kind": "migration", "name": "down", "converts": down, "versions": [2, 1]})),
-]).unwrap()
-        };
-    assert!(deployment_breaks(&old, &with(&[], &[]))[0].contains("`migration NAME on rows`"));
-    assert_eq!(deployment_breaks(&old, &with(&["rows"], &[])), [""; 0]);
+    let step = |name: &str, versions: [u32; 2], converts: &Value| json!({"kind": "migration", "name": name, "converts": converts, "versions": versions});
+    let with = |up: &Value, down: &Value| {
+        shop(&[
+            ("/state_version", json!(2)),
+            ("/items/0/data/required", json!(["price"])),
+            ("/items/-", step("up", [1, 2], up)),
+            ("/items/-", step("down", [2, 1], down)),
+        ])
+        .unwrap()
+    };
+    let (none, rows, older_sdk) = (json!([]), json!(["rows"]), Value::Null);
+    assert!(deployment_breaks(&old, &with(&none, &none))[0].contains("`migration NAME on rows`"));
     assert_eq!(
-        rollback_breaks(&with(&["rows"], &[]), &old),
+        rollback_breaks(&with(&rows, &none), &old),
         ["thing: migration `up` has no reverse"]
     );
-    assert_eq!(rollback_breaks(&with(&["rows"], &["rows"]), &old), [""; 0]);
+    for new in [with(&rows, &rows), with(&older_sdk, &older_sdk)] {
+        assert_eq!(deployment_breaks(&old, &new), [""; 0]);
+        assert_eq!(rollback_breaks(&new, &old), [""; 0]);
+    }
 }
