@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
+use tokio::sync::Mutex;
 
 use super::deploy;
 use crate::support::{Grid, jobs, wait_for};
@@ -12,9 +13,12 @@ use crate::support::{Grid, jobs, wait_for};
 const FEATURES: &[u8] = include_bytes!("../../../testing/modules/features-1.wasm");
 
 static HAS_ARRIVED: AtomicBool = AtomicBool::new(false);
+/// The service answers only while this is unlocked.
+static GATE: Mutex<()> = Mutex::const_new(());
 
 async fn charge(headers: HeaderMap) -> (StatusCode, &'static str) {
     HAS_ARRIVED.store(true, Ordering::Relaxed);
+    drop(GATE.lock().await);
     match headers.get("x-key").is_some_and(|key| key == "right") {
         true => (StatusCode::OK, r#"{"charge_id":"c1"}"#),
         false => (StatusCode::UNAUTHORIZED, ""),
@@ -47,6 +51,38 @@ async fn await_status(grid: &Grid, order: &str, status: &str) -> Value {
     .await
 }
 
+/// An operator declines a payment and drops its job, while the service is charging it.
+async fn contradict_the_operator(grid: &Grid) {
+    let gate = GATE.lock().await;
+    HAS_ARRIVED.store(false, Ordering::Relaxed);
+    let order = "features/order/raced";
+    let id = open_request(grid, order);
+    wait_for("the request arrives", async || {
+        HAS_ARRIVED.load(Ordering::Relaxed).then_some(())
+    })
+    .await;
+    grid.run(&["unit", "answer", order, &id, "--not-done", "--yes"])
+        .done();
+    let open = grid.run(&["outbox", "list"]).json;
+    let job = format!("{}:{}", open[0]["partition"], open[0]["number"]);
+    grid.run(&["outbox", "drop", &job, "--yes"]).done();
+    drop(gate);
+    wait_for("the contradiction is reported", async || {
+        let failed = grid.run(&["unit", "failed", "features"]).json;
+        failed.to_string().contains("contradicts").then_some(())
+    })
+    .await;
+}
+
+/// Returns the request's ID.
+fn open_request(grid: &Grid, order: &str) -> String {
+    let input = r#"{"amount":5,"timeout_ms":3600000}"#;
+    grid.run(&["call", order, "pay", "--with", input]).done();
+    let open = grid.run(&["unit", "requests", "features"]).json;
+    let id = open["items"][0]["id"].as_str();
+    id.expect("an open request").to_owned()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_request_gets_its_late_answer_once_the_secret_is_corrected() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -75,16 +111,12 @@ async fn a_request_gets_its_late_answer_once_the_secret_is_corrected() {
     std::fs::write(&headers, "X-Key: right").expect("written");
     assert_eq!(await_status(&grid, &order, "ok").await["late"], true);
     jobs::await_repaired(|arguments| grid.run(arguments), "unit_requests").await;
+    contradict_the_operator(&grid).await;
 
     std::fs::write(&headers, "X-Key: wrong").expect("written");
-    let (order, input) = (
-        "features/order/stuck",
-        r#"{"amount":5,"timeout_ms":3600000}"#,
-    );
-    grid.run(&["call", order, "pay", "--with", input]).done();
-    let open = grid.run(&["unit", "requests", "features"]).json;
-    let id = open["items"][0]["id"].as_str().expect("an open request");
-    grid.run(&["unit", "answer", order, id, "--rejected=declined", "--yes"])
+    let order = "features/order/stuck";
+    let id = open_request(&grid, order);
+    grid.run(&["unit", "answer", order, &id, "--rejected=declined", "--yes"])
         .done();
     await_status(&grid, order, "rejected").await;
     grid.stop().await;
