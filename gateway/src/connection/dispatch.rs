@@ -13,15 +13,14 @@ use bytes::Bytes;
 use grid::CommandClass;
 use processing_unit::units::{self, Address};
 use serde::Serialize;
-use serde_json::json;
 
 use super::overload::Priority;
+use super::pong;
 use super::session::Session;
 use super::watches::TAKES_PER_CONNECTION_MAX;
 use super::work;
 use crate::auth::authorisation::Action;
 use crate::calls::Permission;
-use crate::convert::now;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::protocol::code::ErrorCode;
@@ -107,8 +106,7 @@ impl Session {
                 self.in_flight.push(Box::pin(work));
             }
             Request::Ping => {
-                let data =
-                    json!({"timestamp": now().as_millis(), "cut_off": self.shared.is_cut_off()});
+                let data = pong::answer(&self.shared, &self.caller, text);
                 self.reply(RequestKind::Ping, envelope.id, &data);
             }
             Request::Subscribe {

@@ -25,6 +25,7 @@ mod http2;
 mod in_flight;
 pub mod inbox;
 mod overload;
+mod pong;
 pub(crate) mod prober;
 mod readiness;
 mod run_queue;

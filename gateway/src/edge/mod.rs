@@ -389,6 +389,18 @@ impl Edge {
         })
     }
 
+    /// Whether the caller or its address has used more than half of its connections.
+    pub(crate) fn is_crowded(&self, caller: &Caller) -> bool {
+        if self.is_exempt(caller.address) {
+            return false;
+        }
+        let (limits, now_ns) = (self.limits_of(caller), self.now_ns());
+        let address = self.addresses.limiters(key_of(caller.address), now_ns);
+        let user = || limits.table.limiters(caller.user.0.as_u128(), now_ns);
+        address.is_crowded(self.address_connections_max)
+            || (!caller.is_anonymous && user().is_crowded(limits.sockets_max))
+    }
+
     /// Charges a WebSocket message as `cost` requests.
     pub fn message(&self, quota: &Quota, cost: u64, received: Instant) -> Result<(), Failure> {
         let Some((limiters, limit, exceeded)) = &quota.charged_to else {

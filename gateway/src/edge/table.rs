@@ -61,6 +61,11 @@ impl Limiters {
         Some(ConnectionSlot(Arc::clone(self)))
     }
 
+    /// Whether more than half of `max` connection slots are taken.
+    pub(super) fn is_crowded(&self, max: usize) -> bool {
+        self.open.load(Ordering::Relaxed) > max / 2
+    }
+
     fn is_unused(&self, now_ns: u64) -> bool {
         let rates = [
             &self.connects,

@@ -133,6 +133,11 @@ impl CachedUnit {
         self.checked_at.lock().elapsed() < RECENT_AGE_MAX
     }
 
+    /// `None` if the unit has no such entity type.
+    pub(crate) fn is_grouped(&self, entity_type: &str) -> Option<bool> {
+        Some(self.manifest.entity(entity_type)?.grouped)
+    }
+
     /// Switches an address to its grouped key if its entity type is grouped.
     pub(super) fn with_group_key(&self, address: Address) -> Address {
         match self.manifest.entity(&address.entity) {

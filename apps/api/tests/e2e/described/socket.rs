@@ -114,7 +114,8 @@ impl SchemaChecker {
         self.expect_message(&mut client, "auction_cancelled").await;
         let unsubscribe = json!({"type": "unsubscribe", "auction_id": id});
         self.send(&mut client, unsubscribe).await;
-        self.send(&mut client, json!({"type": "ping"})).await;
+        self.send(&mut client, json!({"type": "ping", "routes": []}))
+            .await;
     }
 
     async fn accounts(&mut self, grid: &Grid) {
