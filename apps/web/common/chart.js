@@ -53,10 +53,11 @@ const framed = (title, parts) => make("figure", { class: "card chart" }, make("f
  * @param {string[]} heads the table's column headers
  * @param {{name: string, value: number, cells: string[]}[]} spans contiguous intervals, earliest first
  * @param {(value: number) => string} text
+ * @param {string[][]} undated the table's last rows, which belong to no interval
  */
-export function spanChart(title, heads, spans, text) {
+export function spanChart(title, heads, spans, text, undated = []) {
   if (spans.length === 0) {
-    return framed(title, []);
+    return framed(title, undated.length > 0 ? [table(title, heads, undated)] : []);
   }
   const highest = Math.max(1, ...spans.map(({ value }) => value));
   const columns = spans.map(({ name, value }) => {
@@ -68,7 +69,7 @@ export function spanChart(title, heads, spans, text) {
   return framed(title, [
     make("div", { class: "columns chart-spans", "aria-hidden": "true" }, make("span", { class: "highest" }, text(highest)), ...columns),
     make("div", { class: "chart-axis", "aria-hidden": "true" }, make("span", {}, spans[0].name), make("span", {}, spans[spans.length - 1].name)),
-    table(title, heads, lines.reverse()),
+    table(title, heads, [...lines.reverse(), ...undated]),
   ]);
 }
 

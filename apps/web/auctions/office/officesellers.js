@@ -185,8 +185,8 @@ export function sellerListing(office) {
     columns: () => [
       { name: t("Seller"), cell: (line) => [make("b", { dir: "auto" }, sellerName(line)), aside([line.user ? t("User account") : line.code, line.details.mail].filter(Boolean).join(" · "))] },
       { name: t("Commission"), cell: ({ details: { commission } }) => [commission ? commission.map(({ percent }) => percentText(percent)).join(" / ") || percentText("0") : t("As in the sale")] },
-      { name: t("Lots sold, paid or not"), isNumber: true, cell: ({ sold, lots }) => [`${sold} / ${lots}`] },
-      { name: t("Hammer total, paid or not"), isNumber: true, cell: ({ hammer }) => [money(hammer)] },
+      { name: t("Lots sold"), isNumber: true, cell: ({ sold, lots }) => [`${sold} / ${lots}`] },
+      { name: t("Hammer total"), isNumber: true, cell: ({ hammer }) => [money(hammer)] },
       { name: t("Awaiting payment"), isNumber: true, cell: ({ unpaid }) => [!isNothing(unpaid) && money(unpaid)] },
       {
         name: t("Statements"),

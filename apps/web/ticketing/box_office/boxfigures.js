@@ -41,7 +41,7 @@ function shares(sums) {
 const isForSale = () => !stand.rules.cancelled && !stand.office.show.draft;
 
 /** @param {EventFigures} figures */
-function charts({ sections, groups, ways, sales, doors, settlement: { by_shops: shops } }) {
+function charts({ sections, groups, ways, sales, tickets_sold: valid = sales, doors, settlement: { by_shops: shops } }) {
   const bySection = sections.map(({ name, sold, held, held_back: kept, available, takings }) => ({
     name,
     shares: [sold, held, kept, available].map((count) => count / (sold + held + kept + available)),
@@ -54,9 +54,12 @@ function charts({ sections, groups, ways, sales, doors, settlement: { by_shops: 
   if (Number(shops.amount) !== 0) {
     byWay.push({ name: t("Sold and collected by resellers"), shares: shares(kept)[ways.length], cells: ["", money(shops)] });
   }
+  // Only SQL knows when a reseller sold a ticket.
+  const resold = sections.reduce((sum, { sold }) => sum + sold, 0) - valid.spans.reduce((sum, { count }) => sum + count, 0);
+  const undated = resold > 0 ? [[t("Sold and collected by resellers"), number(resold), money(shops)]] : [];
   const every = (/** @type {FiguresOverTime} */ { span_seconds: seconds }) => t("Per {time}", { time: exactly(seconds) });
   return [
-    spanChart(t("Own sales over time, before returns"), [every(sales), t("Tickets"), t("Paid")], withoutGaps(sales), number),
+    spanChart(t("Sales over time"), [every(valid), t("Tickets"), t("Revenue")], withoutGaps(valid), number, undated),
     barChart(t("By section"), [t("Section"), t("Tickets sold"), t("Available"), t("Revenue")], bySection, [
       { name: t("Tickets sold"), kind: "first" },
       { name: t("In baskets"), kind: "second" },

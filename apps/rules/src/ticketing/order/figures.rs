@@ -132,6 +132,18 @@ impl OrderSpace {
                 )
             })
             .collect();
+        let tickets_sold: Vec<_> = paid
+            .iter()
+            .filter(|order| !order.tickets.is_empty())
+            .map(|order| {
+                let prices = sum(order.tickets.iter().map(|ticket| ticket.price.minor));
+                (
+                    order.ordered_at.0,
+                    order.tickets.len() as u32,
+                    Some(money(prices)),
+                )
+            })
+            .collect();
         let doors: Vec<_> = self
             .check_in_times(box_office, event_id)
             .map(|at| (at.0, 1, None))
@@ -146,6 +158,7 @@ impl OrderSpace {
                 .map(way)
                 .into(),
             sales: over_time(&sales),
+            tickets_sold: Some(over_time(&tickets_sold)),
             doors: over_time(&doors),
             let_in: doors.len() as u32,
             being_paid: self

@@ -400,6 +400,9 @@ pub struct EventFigures {
     pub ways: Vec<PaymentMethodFigures>,
     /// Paid orders over time, by the start of their checkout.
     pub sales: FiguresOverTime,
+    /// The valid tickets of those orders, at their prices. Absent if a node of an earlier release answers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tickets_sold: Option<FiguresOverTime>,
     /// Check-ins over time.
     pub doors: FiguresOverTime,
     /// The number of valid tickets that are checked in.

@@ -321,4 +321,5 @@ fn the_settlement_and_invoices_reflect_sales_and_refunds() {
         json!({"way": "cash", "orders": 1, "paid": euros(100), "gone_back": euros(0)})
     );
     assert_eq!(figures["sales"]["spans"][0]["count"], 4);
+    assert_eq!(figures["tickets_sold"]["spans"][0]["count"], 3);
 }

@@ -60,6 +60,16 @@ impl Event {
         let row = self.row(expected, "sales_by_event", json!({}));
         check("tickets", total("groups", "tickets"), row.number("sold"));
         check("takings", total("groups", "takings"), row.number("revenue"));
+        let spans = figures["tickets_sold"]["spans"]
+            .as_array()
+            .into_iter()
+            .flatten();
+        let charted: f64 = spans.map(|span| number(&span["money"])).sum();
+        check(
+            "the chart",
+            charted + settled("by_shops"),
+            row.number("revenue"),
+        );
         check(
             "revenue",
             settled("paid") - settled("gone_back") + settled("by_shops"),
