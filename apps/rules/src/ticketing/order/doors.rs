@@ -33,8 +33,9 @@ impl OrderSpace {
         event
             .flat_map(EventState::valid_admissions)
             .filter_map(move |(_, admission)| {
-                let ticket = box_office.ticket(event_id, &admission.seat, admission.ticket_id);
-                ticket.map(|_| admission.at)
+                box_office
+                    .is_valid_ticket(event_id, &admission.seat, admission.ticket_id)
+                    .then_some(admission.at)
             })
     }
 
