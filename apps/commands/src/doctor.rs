@@ -73,7 +73,7 @@ fn reconciliation(statuses: &[&NodeStatus]) -> Vec<Finding> {
             severity: Severity::Warning,
             subject: "payments".to_owned(),
             cause:
-                "the restored grid holds all refunds and payouts until the lost period is listed"
+                "the lost period is not listed; from feature level 32, all refunds and payouts wait for that"
                     .to_owned(),
             evidence: vec![problem],
             action: "see `grid reconcile status` (docs/guides/payments.md)".to_owned(),

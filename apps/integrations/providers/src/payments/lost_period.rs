@@ -39,12 +39,12 @@ const BOOKINGS_AT_A_TIME: usize = 16;
 /// Of one provider in one attempt. The next attempt continues at the cursor.
 const PAGES_MAX: usize = 100;
 const NEEDS_UPGRADE: &str =
-    "the restored grid cannot reconcile at its feature level: run `grid upgrade finish`";
+    "at this feature level, a repeated refund or payout is paid again: run `grid upgrade finish`";
 
 /// The reconciliation in the partitions that a node leads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReconciliationHealth {
-    /// Why all refunds and payouts wait.
+    /// Why the lost period is not listed.
     pub problem: Option<String>,
     pub open: usize,
 }
@@ -110,8 +110,10 @@ pub(crate) async fn clear(
             .look_at_led(partition, |_| Clearance::Unchanged)
             .unwrap_or(Clearance::Stop(Step::Busy));
     };
-    if client.feature_level() < LEVEL_RECOVERY {
-        return wait(NEEDS_UPGRADE);
+    // A grid that can still be rolled back cannot reconcile, and pays as older builds do.
+    let level = client.replica_feature_level(partition);
+    if level.is_some_and(|level| level.max(client.feature_level()) < LEVEL_RECOVERY) {
+        return Clearance::Unchanged;
     }
     if !Box::pin(is_paying(client, restore.grid)).await {
         return wait("the restored grid has not reconciled yet: see `grid reconcile status`");
@@ -215,7 +217,10 @@ impl Lister {
             return Ok(());
         };
         if client.feature_level() < LEVEL_RECOVERY {
-            return Err(NEEDS_UPGRADE.to_owned());
+            return match providers.all.is_empty() {
+                true => Ok(()),
+                false => Err(NEEDS_UPGRADE.to_owned()),
+            };
         }
         let report = |is_complete, problem| {
             execute(
