@@ -29,13 +29,24 @@ WITH booked AS (
     UNION ALL
     SELECT at, booked_by, method, kind, is_reversal, amount, currency, reference, NULL::uuid, sale_id, reference, is_reversal::integer
     FROM sale_manual_bookings
+), stacked AS (
+    -- Equal bookings form a stack. A reversal has the depth of the booking that it takes off.
+    SELECT *, sum(CASE WHEN is_reversal THEN -1 ELSE 1 END) OVER so_far + is_reversal::integer AS depth
+    FROM booked,
+         LATERAL (SELECT replace(method, 'card_terminal', 'terminal') AS till,
+                         CASE WHEN is_reversal THEN -amount ELSE amount END AS original) AS derived
+    WINDOW so_far AS (PARTITION BY event_id, sale_id, subject, currency, till, original ORDER BY at, turn ROWS UNBOUNDED PRECEDING)
 )
 SELECT at,
-       -- A reversal moves no money, so it corrects the till of the mistaken booking, whoever makes it.
-       CASE WHEN is_reversal THEN ((array_agg(booked_by) FILTER (WHERE NOT is_reversal) OVER earlier) || booked_by)[1]
+       -- A reversal moves no money, so it corrects the till of the mistaken booking, whoever makes it: the latest one of its amount
+       -- that still stands, or else the latest of all.
+       CASE WHEN is_reversal THEN ((array_agg(booked_by) FILTER (WHERE NOT is_reversal) OVER same_amount)
+                                   || (array_agg(booked_by) FILTER (WHERE NOT is_reversal) OVER earlier) || booked_by)[1]
             ELSE booked_by END AS cashier,
-       replace(method, 'card_terminal', 'terminal') AS method,
+       till AS method,
        kind, is_reversal, amount, currency, booked_by, reference, event_id, sale_id
-FROM booked
-WINDOW earlier AS (PARTITION BY event_id, sale_id, subject, currency, replace(method, 'card_terminal', 'terminal'), (amount > 0) = is_reversal
+FROM stacked
+WINDOW same_amount AS (PARTITION BY event_id, sale_id, subject, currency, till, original, depth
+                       ORDER BY at DESC, turn DESC ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING),
+       earlier AS (PARTITION BY event_id, sale_id, subject, currency, till, original > 0
                    ORDER BY at DESC, turn DESC ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING);

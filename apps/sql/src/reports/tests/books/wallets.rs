@@ -47,18 +47,28 @@ fn erase(grid: &mut Driver, user: Uuid, cents: i64) {
     grid.call(HOST, "Person/Forget", json!({"user": user}));
     grid.erased.push(user);
     let cashier = grid.cashier_on_duty();
-    let mut fields = json!({"user": user, "money": euros(cents), "method": "cash"});
-    grid.call(cashier, "Wallet/RecordWithdrawal", fields.clone());
-    grid.post(
-        "withdrawal_recorded",
-        Some(user),
-        ("available", "bank"),
-        cents,
-    );
-    grid.book_manually(cashier, "cash", "wallet_withdrawal", euros(-cents));
-    if cents % 3 == 0 {
-        fields["is_reversal"] = json!(true);
-        grid.call(HOST, "Wallet/RecordWithdrawal", fields);
+    // Mistakes come in pairs, so that the first reversal is not of the latest booking.
+    let is_mistake = cents % 3 == 0;
+    let bookings = match is_mistake {
+        true => vec![(cashier, cents / 3), (HOST, cents / 3 * 2)],
+        false => vec![(cashier, cents)],
+    };
+    let fields = |cents: i64, is_reversal: bool| json!({"user": user, "money": euros(cents), "method": "cash", "is_reversal": is_reversal});
+    for &(cashier, cents) in &bookings {
+        grid.call(cashier, "Wallet/RecordWithdrawal", fields(cents, false));
+        grid.post(
+            "withdrawal_recorded",
+            Some(user),
+            ("available", "bank"),
+            cents,
+        );
+        grid.book_manually(cashier, "cash", "wallet_withdrawal", euros(-cents));
+    }
+    if !is_mistake {
+        return;
+    }
+    for (cashier, cents) in bookings {
+        grid.call(HOST, "Wallet/RecordWithdrawal", fields(cents, true));
         grid.post(
             "withdrawal_reversed",
             Some(user),
