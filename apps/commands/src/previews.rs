@@ -87,15 +87,22 @@ fn user(data: &Value) -> String {
     let tickets: usize = orders.map(|order| items(&order["tickets"]).len()).sum();
     let wallets = items(&data["overview"]["wallets"]).iter();
     let balances: Vec<_> = wallets
-        .map(|wallet| money(&wallet["balance"]["available"]))
+        .flat_map(|wallet| ["available", "held"].map(|part| &wallet["balance"][part]))
+        .filter(|part| {
+            part["amount"]
+                .as_str()
+                .is_some_and(|amount| amount.contains(|digit| matches!(digit, '1'..='9')))
+        })
+        .map(money)
         .collect();
     let balance = match balances.is_empty() {
-        true => "nothing".to_owned(),
-        false => balances.join(" and "),
+        true => "an empty wallet".to_owned(),
+        false => format!(
+            "{} in their wallet, which you still owe them",
+            balances.join(" and ")
+        ),
     };
-    format!(
-        "erases a user who has {tickets} tickets in current orders, and {balance} in their wallet"
-    )
+    format!("erases a user who has {tickets} tickets in current orders, and {balance}")
 }
 
 /// `None` if the search has found none of the tickets, as for an outside shop's.

@@ -80,7 +80,8 @@ pub(crate) async fn run(context: &Context, command: PersonCommand) -> anyhow::Re
                 format!(
                     "The personal data of {user} is erased; docs/guides/people.md says when the copies in logs and archives expire.\n\
                      Orders, payments and bids stay under that user ID, as tax law requires.\n\
-                     Invoices keep their name and address until their `kept_until`, and a paddle until its sale ends."
+                     Invoices keep their name and address until their `kept_until`, and a paddle until its sale ends.\n\
+                     A wallet's balance stays owed: `grid report unclaimed_balances` lists it, and `grid call record_withdrawal` books its payout."
                 )
             })
         }

@@ -48,6 +48,12 @@ fn erasure_waits_for_a_payout_and_later_transfers_are_returned() {
     grid.transfer(ben, ann, 200).expect("sent");
     grid.deliver_all();
     assert_eq!(grid.available(ann, "EUR"), 300, "the owner has come back");
+
+    grid.submit_as(manager, ForgetPerson { user: Some(ann) }.into())
+        .expect("a manager need not wait");
+    grid.submit_as(manager, payout(300, false).into())
+        .expect("paid out after the erasure");
+    assert_eq!(grid.available(ann, "EUR"), 0);
 }
 
 #[test]
