@@ -61,7 +61,7 @@ pub(crate) fn routes() -> AdminRoutes<Arc<Shared>> {
         // An operator who could add another would outlast their own revocation, and act under any name.
         .admin_only("/operators/{name}/add", operators::add)
         .admin_only("/operators/{name}/revoke", operators::revoke)
-        .merge(units::routes())
+        .merge(units::routes::routes())
         // Aliases of routes above, under their paths in earlier releases.
         .read("/errands", outbox::list)
         .change("/errands/{partition}/{number}/{step}", outbox::act_on_job)

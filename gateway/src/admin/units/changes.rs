@@ -21,7 +21,7 @@ use processing_unit::units::{
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{description, has_large_units, reject_if_space, require_deployed, statuses};
+use super::{definition_of, description, has_large_units, require_deployed, statuses};
 use crate::acts::Author;
 use crate::admin::dry_run::mark_dry_run;
 use crate::calls::Operation;
@@ -37,6 +37,16 @@ const BREAKS_LISTED_MAX: usize = 20;
 
 pub(super) fn refused(reason: impl Into<String>) -> Failure {
     Failure::refused(DEPLOYMENT_REFUSED, reason.into())
+}
+
+/// A typo in a unit's name must not remove or roll back a space.
+fn reject_if_space(name: &str, found: &units::Description) -> Result<(), Failure> {
+    match definition_of(found) {
+        Some(_) => Err(refused(format!(
+            "`{name}` is a space, not a unit: see `grid space --help`"
+        ))),
+        None => Ok(()),
+    }
 }
 
 pub(super) fn check_operator(

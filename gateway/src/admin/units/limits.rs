@@ -8,8 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::changes::{ChangeResponse, check_operator, refused, start};
-use super::spaces::definition_of;
-use super::{has_large_units, require_deployed};
+use super::{definition_of, has_large_units, require_deployed};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::quotas::Meter;

@@ -8,21 +8,21 @@ mod inspection;
 pub mod limits;
 pub mod repairs;
 pub mod requests;
+pub(super) mod routes;
 pub mod spaces;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Extension, Path};
 use futures_util::future::join_all;
+use processing_unit::units::spaces::Definition;
 use processing_unit::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
 use processing_unit::{LEVEL_LARGE_UNITS, LEVEL_UNITS};
 use serde::Serialize;
 use uuid::Uuid;
 
 use super::access::Operator;
-use super::table::AdminRoutes;
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
@@ -32,33 +32,6 @@ use crate::units::query_latest;
 const PARTITION_TIMEOUT: Duration = Duration::from_secs(3);
 /// The log lines in one response, over all partitions.
 const LOG_LINES_MAX: usize = 1_000;
-
-pub(super) fn routes() -> AdminRoutes<Arc<Shared>> {
-    AdminRoutes::default()
-        .read("/units", list)
-        .change("/units", changes::deploy)
-        .read("/units/{unit}", describe)
-        .read("/units/{unit}/limits", limits::show)
-        .change("/units/{unit}/limits", limits::set)
-        .export("/units/{unit}/logs", logs)
-        .export("/units/{unit}/copy", inspection::copy)
-        .export("/units/{unit}/entities", inspection::entities)
-        .export("/units/{unit}/entity", inspection::entity)
-        .export("/units/{unit}/failed", inspection::failed)
-        .export("/units/{unit}/requests", requests::list)
-        .change("/units/{unit}/requests", requests::answer)
-        .change("/units/{unit}/entities/{action}", repairs::edit)
-        .change("/units/{unit}/failed/{action}", repairs::resolve)
-        .change("/units/{unit}/{action}", changes::change)
-        .read("/spaces", spaces::list)
-        .read("/spaces/{space}", spaces::describe)
-        .read("/spaces/{space}/limits", limits::show)
-        .change("/spaces/{space}/limits", limits::set)
-        .export("/spaces/{space}/entries", spaces::query)
-        .change("/spaces/{space}/entries", spaces::bulk)
-        .export("/spaces/{space}/entry", spaces::entry)
-        .change("/spaces/{space}/{action}", spaces::change)
-}
 
 /// Whether the grid's feature level supports unit interface 2, with grouped entities, paging and per-unit limits.
 fn has_large_units(shared: &Shared) -> bool {
@@ -117,14 +90,8 @@ fn not_deployed(unit: &str) -> Failure {
     ))
 }
 
-/// A typo in a unit's name must not remove or roll back a space.
-fn reject_if_space(name: &str, found: &Description) -> Result<(), Failure> {
-    match spaces::definition_of(found) {
-        Some(_) => Err(changes::refused(format!(
-            "`{name}` is a space, not a unit: see `grid space --help`"
-        ))),
-        None => Ok(()),
-    }
+fn definition_of(found: &Description) -> Option<Definition> {
+    Definition::from_manifest(&found.active.as_ref()?.manifest)
 }
 
 #[derive(Default, Serialize)]

@@ -17,7 +17,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::changes::{check_breaks, find_breaks, parse_break_class, refused, run_blocking, start};
-use super::{UnitSummary, description, statuses};
+use super::{UnitSummary, definition_of, description, statuses};
 use crate::acts::Author;
 use crate::calls::RawRequest;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
@@ -32,10 +32,6 @@ use crate::spaces::{Access, read_entry};
 const COMPLETION_TIMEOUT: Duration = Duration::from_secs(5);
 const COMPLETION_POLL: Duration = Duration::from_millis(20);
 const MANAGERS_ONLY: &str = "only a manager can change spaces";
-
-pub(super) fn definition_of(found: &Description) -> Option<Definition> {
-    Definition::from_manifest(&found.active.as_ref()?.manifest)
-}
 
 fn space_not_found(name: &str) -> Failure {
     no_space(name, "see `grid space list`")
