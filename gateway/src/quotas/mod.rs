@@ -407,6 +407,24 @@ mod tests {
     }
 
     #[test]
+    fn an_overdraft_always_passes_and_delays_only_its_own_account() {
+        let (quotas, settings) = (Quotas::new(7), QuotaSettings::default());
+        let passes = |user: u128, may_overdraw: bool| {
+            let mut caller = Caller::anonymous(Uuid::nil(), IpAddr::from([192, 0, 2, 1]));
+            (caller.user.0, caller.is_anonymous) = (Uuid::from_u128(user), false);
+            let mut usage = Usage::one(Meter::UnitCommandBytes);
+            usage.unit = UnitQuota::new("jobs", Some(1));
+            usage.unit.may_overdraw = may_overdraw;
+            quotas
+                .take(&settings, (caller, Class::Account), usage)
+                .is_ok()
+        };
+        assert!((0..2 * ACCOUNTS_PER_ADDRESS).all(|_| passes(1, true)));
+        assert!(!passes(1, false));
+        assert!(passes(2, false));
+    }
+
+    #[test]
     fn a_household_is_one_network() {
         let network = |text: &str| network_of(text.parse().expect("an address"));
         assert_eq!(network("2001:db8:0:1::1"), network("2001:db8:0:ff::2"));

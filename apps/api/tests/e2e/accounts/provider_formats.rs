@@ -33,6 +33,7 @@ async fn auth0_has_roles_in_a_custom_claim() {
         .grid(|identity| {
             identity.issuer = Some(house.to_owned());
             identity.audience = "https://tickets.example".to_owned();
+            identity.client = Some("pages".to_owned());
             identity.roles_claim = "https://tickets.example/roles".to_owned();
         })
         .await;
@@ -50,6 +51,10 @@ async fn auth0_has_roles_in_a_custom_claim() {
     ];
     assert_eq!(bid(&grid, &token(claims[0])).await, "not_found");
     assert_eq!(bid(&grid, &token(claims[1])).await, "role_missing");
+    // Naming a client does not waive a configured audience.
+    let without_audience =
+        json!({"iss": house, "sub": "a", "azp": "pages", "iat": now_s(), "exp": now_s() + 600});
+    assert_eq!(bid(&grid, &RSA.sign(&without_audience)).await, "claims");
     // The opaque token that Auth0 issues if no audience was requested.
     assert_eq!(bid(&grid, "pDkJ3yBZzZ8GcTtC").await, "malformed");
     grid.stop().await;
