@@ -105,11 +105,7 @@ impl<T> Lease<T> {
     /// Updates the entry. After another client's write it fails with `version_conflict`, and the lease goes on.
     pub async fn patch(&self, patch: &impl Serialize) -> Result<(), Error> {
         let mut version = self.version.lock().await;
-        if !self.is_held() {
-            return Err(lease_lost());
-        }
-        self.is_empty_lock.store(false, Ordering::Relaxed);
-        let options = Options::new().if_version(*version);
+        let options = self.begin_update(*version)?;
         let written = self.space.patch_with(&self.entry.key, patch, options);
         *version = written.await?.version;
         Ok(())
@@ -118,11 +114,7 @@ impl<T> Lease<T> {
     /// Adds to the value, or to the field at a dotted path. It fails as [`Self::patch`] does.
     pub async fn increment(&self, field: Option<&str>, by: i64) -> Result<Incremented, Error> {
         let mut version = self.version.lock().await;
-        if !self.is_held() {
-            return Err(lease_lost());
-        }
-        self.is_empty_lock.store(false, Ordering::Relaxed);
-        let options = Options::new().if_version(*version);
+        let options = self.begin_update(*version)?;
         let sum = self
             .space
             .send_increment(&self.entry.key, field, by, options)
@@ -156,6 +148,14 @@ impl<T> Lease<T> {
             return self.space.ack(&self.entry).await;
         }
         self.space.release_after(&self.entry, delay).await
+    }
+
+    fn begin_update(&self, version: u64) -> Result<Options, Error> {
+        if !self.is_held() {
+            return Err(lease_lost());
+        }
+        self.is_empty_lock.store(false, Ordering::Relaxed);
+        Ok(Options::new().if_version(version))
     }
 
     fn finish(&self) -> Result<(), Error> {

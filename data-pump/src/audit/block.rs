@@ -63,7 +63,7 @@ read_by_name! {
         pub(crate) last_index: i64,
         /// Two LEB128 integers per entry: the distance from the previous entry's index (from `first_index` for the first entry), and
         /// the number of changes. A run of changes that follows unaudited ones has four: the distance, 0, the number of
-/// skipped changes, and its own number.
+        /// skipped changes, and its own number.
         pub(crate) entries: Vec<u8>,
         /// The concatenated hashes of the changes.
         pub(crate) leaves: Vec<u8>,

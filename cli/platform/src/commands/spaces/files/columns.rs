@@ -95,9 +95,11 @@ impl Column {
                 .number(cell, false)
                 .filter(|json| !json.contains('.')),
         };
-        number.ok_or_else(|| format!(
-"`{cell}` in the column `{}` is ambiguous, or not in the file's notation: correct it, or give --decimal point or --decimal comma",
-self.name))
+        let advice = "correct it, or give --decimal point or --decimal comma";
+        number.ok_or_else(|| {
+            let place = format!("`{cell}` in the column `{}`", self.name);
+            format!("{place} is ambiguous, or not in the file's notation: {advice}")
+        })
     }
 
     /// Reads a cell of a user's own table.
