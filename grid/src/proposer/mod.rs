@@ -320,7 +320,7 @@ impl Proposer {
             let delay = self.replica.commit_delay().average();
             let (partition, now) = (self.replica.partition(), monotonic_now());
             let weight = batch.iter().map(Submission::weight).sum();
-            let busy = self.utilisation.share();
+            let busy = self.utilisation.record_entry(partition, weight);
             not_before = self.pacer.next_round(partition, weight, delay, busy, now);
             pipeline.record_entry(now, busy, || self.group.quorum_distance());
             let mut restore = None;
