@@ -456,6 +456,13 @@ impl<S: Space> GridClient<S> {
         Feed::of(self.follow_at(partition, Some(from), ReplayPriority::Background))
     }
 
+    /// The feature level of this node's loaded replica of a partition. It is known even before the cluster map has arrived.
+    #[must_use]
+    pub fn replica_feature_level(&self, partition: PartitionId) -> Option<u16> {
+        let member = self.replica(partition)?;
+        member.replica.read_as(PartitionState::<S>::feature_level)
+    }
+
     /// Calls `inspect` with the state of a partition that this node leads. Returns `None` if this node is not the leader. `inspect`
     /// must be quick, because it blocks new entries from being applied.
     pub fn look_at_led<T>(

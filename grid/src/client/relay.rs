@@ -83,13 +83,6 @@ impl NodeClient {
         member.replica.read(|state| state.post().outbox().restore())
     }
 
-    /// The feature level of this node's loaded replica of a partition. It is known even before the cluster map has arrived.
-    #[must_use]
-    pub fn replica_feature_level(&self, partition: PartitionId) -> Option<u16> {
-        let member = self.replica(partition)?;
-        member.replica.read_loaded(|state| state.feature_level())
-    }
-
     /// The outbox job with this number. Returns `None` if it is finished or dead-lettered, or if this node is not the leader.
     #[must_use]
     pub fn job(&self, partition: PartitionId, number: u64) -> Option<Arc<OutboxJob>> {
