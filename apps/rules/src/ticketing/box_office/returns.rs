@@ -223,18 +223,6 @@ impl BoxOfficeSpace {
         });
     }
 
-    /// Whether [`Self::ticket`] finds the ticket. It allocates no view, for callers that count many.
-    pub(crate) fn is_valid_ticket(
-        &self,
-        event_id: EventId,
-        seat: &str,
-        ticket_id: TicketId,
-    ) -> bool {
-        self.event(event_id)
-            .and_then(|(event, index)| event.sale_at(index.layout.seat(&event.terms, seat)?))
-            .is_some_and(|sale| sale.tickets.iter().any(|it| it.ticket_id == ticket_id))
-    }
-
     /// A seat's valid ticket, if it has this ID.
     pub(crate) fn ticket(
         &self,

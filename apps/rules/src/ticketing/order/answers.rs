@@ -64,7 +64,7 @@ impl OrderSpace {
                 if !by.is_manager && !may(Right::Orders) && !may(Right::Refunds) {
                     return Answer::Forbidden {};
                 }
-                let mut page = self.of_event(box_office, *request);
+                let mut page = self.of_event(*request);
                 let orders = page.orders.into_iter();
                 let redacted = orders.map(|order| order.staff_view());
                 page.orders = redacted.collect();
@@ -105,7 +105,7 @@ impl OrderSpace {
         }
     }
 
-    fn of_event(&self, box_office: &BoxOfficeSpace, request: OrdersQuery) -> EventOrders {
+    fn of_event(&self, request: OrdersQuery) -> EventOrders {
         let Some(event) = self.event(request.event_id) else {
             return EventOrders::default();
         };
@@ -128,7 +128,10 @@ impl OrderSpace {
             orders,
             next: (next > 0).then_some(next),
             total,
-            let_in: self.check_in_times(box_office, request.event_id).count() as u32,
+            let_in: self
+                .indexes
+                .get(&request.event_id)
+                .map_or(0, |index| index.admitted.len() as u32),
         }
     }
 }

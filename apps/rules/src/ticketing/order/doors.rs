@@ -33,9 +33,8 @@ impl OrderSpace {
         event
             .flat_map(EventState::valid_admissions)
             .filter_map(move |(_, admission)| {
-                box_office
-                    .is_valid_ticket(event_id, &admission.seat, admission.ticket_id)
-                    .then_some(admission.at)
+                let ticket = box_office.ticket(event_id, &admission.seat, admission.ticket_id);
+                ticket.map(|_| admission.at)
             })
     }
 

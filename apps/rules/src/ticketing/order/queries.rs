@@ -227,7 +227,7 @@ pub struct EventOrders {
     pub next: Option<u32>,
     /// The total number of orders.
     pub total: u32,
-    /// The number of valid tickets that are checked in.
+    /// The total number of check-ins, also of tickets that have ended since. `event_figures` counts only valid tickets.
     pub let_in: u32,
 }
 
