@@ -5,13 +5,14 @@
 //! costs no more than 100,000 buyers.
 
 use grid_core::ShardedMap;
-use smallvec::SmallVec;
 
+use super::number_lists::{NumberList, NumberLists};
 use crate::ids::UserId;
 
 #[derive(Debug, Default)]
 pub struct Buyers {
     pub buyers: ShardedMap<UserId, Buyer>,
+    lists: NumberLists,
     /// By hold number: the hold's position in its buyer's list. Stale for unused numbers.
     hold_positions: Vec<u32>,
 }
@@ -20,9 +21,9 @@ pub struct Buyers {
 pub struct Buyer {
     /// Held and sold.
     seats: u32,
-    holds: SmallVec<[u32; 4]>,
+    holds: NumberList,
     /// In the order of confirmation.
-    sales: SmallVec<[u32; 4]>,
+    sales: NumberList,
 }
 
 impl Buyers {
@@ -34,20 +35,20 @@ impl Buyers {
     /// The numbers of a buyer's open holds, in no order.
     pub fn holds_of(&self, buyer: UserId) -> &[u32] {
         let buyer = self.buyers.get(&buyer);
-        buyer.map_or(&[], |buyer| buyer.holds.as_slice())
+        buyer.map_or(&[], |buyer| self.lists.get(&buyer.holds))
     }
 
     /// The numbers of a buyer's sales, in the order of confirmation.
     pub(super) fn sales_of(&self, buyer: UserId) -> &[u32] {
         let buyer = self.buyers.get(&buyer);
-        buyer.map_or(&[], |buyer| buyer.sales.as_slice())
+        buyer.map_or(&[], |buyer| self.lists.get(&buyer.sales))
     }
 
     pub fn add_hold(&mut self, buyer: UserId, hold: u32, seats: u32) {
         let entry = self.buyers.get_or_insert_with(buyer, Buyer::default);
         entry.seats += seats;
-        let position = entry.holds.len() as u32;
-        entry.holds.push(hold);
+        let position = self.lists.get(&entry.holds).len() as u32;
+        self.lists.push(&mut entry.holds, hold);
         let number = hold as usize;
         if number >= self.hold_positions.len() {
             self.hold_positions.resize(number + 1, 0);
@@ -63,14 +64,15 @@ impl Buyers {
         entry.seats = entry.seats.saturating_sub(seats);
         let position = self.hold_positions.get(hold as usize).copied();
         if let Some(position) = position.map(|position| position as usize)
-            && entry.holds.get(position) == Some(&hold)
+            && self.lists.get(&entry.holds).get(position) == Some(&hold)
         {
-            entry.holds.swap_remove(position);
-            if let Some(moved) = entry.holds.get(position) {
+            self.lists.swap_remove(&mut entry.holds, position);
+            if let Some(moved) = self.lists.get(&entry.holds).get(position) {
                 self.hold_positions[*moved as usize] = position as u32;
             }
         }
-        if entry.seats == 0 && entry.holds.is_empty() && entry.sales.is_empty() {
+        if entry.seats == 0 && entry.holds == NumberList::Empty && entry.sales == NumberList::Empty
+        {
             self.buyers.remove(&buyer);
         }
     }
@@ -79,7 +81,7 @@ impl Buyers {
     pub(super) fn add_sale(&mut self, buyer: UserId, sale: u32, seats: u32) {
         let entry = self.buyers.get_or_insert_with(buyer, Buyer::default);
         entry.seats += seats;
-        entry.sales.push(sale);
+        self.lists.push(&mut entry.sales, sale);
     }
 
     /// Subtracts the `seats` of ended tickets from the buyer's count.
@@ -106,8 +108,9 @@ impl Buyers {
             && self.buyers.iter().all(|(user, buyer)| {
                 other.buyers.get(user).is_some_and(|counterpart| {
                     buyer.seats == counterpart.seats
-                        && sorted(&buyer.holds) == sorted(&counterpart.holds)
-                        && buyer.sales == counterpart.sales
+                        && sorted(self.lists.get(&buyer.holds))
+                            == sorted(other.lists.get(&counterpart.holds))
+                        && self.lists.get(&buyer.sales) == other.lists.get(&counterpart.sales)
                 })
             })
     }

@@ -44,6 +44,7 @@ mod invoices;
 mod layout;
 #[doc(hidden)]
 pub(crate) mod names;
+mod number_lists;
 mod off_sale_seats;
 mod organiser;
 mod places;
