@@ -62,6 +62,22 @@ impl Identity {
                 .boxed()
         })))
     }
+
+    /// Lets clones call the token source only one at a time, because a refresh token may work only once.
+    pub(crate) fn serialised(self) -> Self {
+        let Kind::Source(source) = &self.0 else {
+            return self;
+        };
+        let source = Arc::new(tokio::sync::Mutex::new(Arc::clone(source)));
+        Self::token_source(move || {
+            let source = Arc::clone(&source);
+            async move {
+                let source = source.lock().await;
+                let fetching = (*source)();
+                fetching.await
+            }
+        })
+    }
 }
 
 impl fmt::Debug for Identity {

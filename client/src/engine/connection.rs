@@ -65,6 +65,11 @@ impl Connection {
         self.open.is_some()
     }
 
+    /// The index of the gateway that was tried last.
+    pub(crate) fn gateway(&self) -> usize {
+        self.next_gateway.wrapping_sub(1) % self.gateways.count()
+    }
+
     /// `None` while there is no socket.
     pub(crate) fn session(&mut self) -> Option<&mut Session> {
         self.open.as_mut().map(|(_, session)| session)

@@ -1,5 +1,7 @@
 //! A client that many tasks use at once.
 
+mod partition;
+mod routing;
 mod task;
 
 use std::sync::Arc;
@@ -12,6 +14,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
+use self::routing::{Route, Router};
 use crate::code::Code;
 use crate::engine::{
     self, Attempt, Call, Connection, DEADLINE_DEFAULT, Kind, MESSAGE_BYTES_MAX, Mode,
@@ -43,9 +46,13 @@ pub struct Caller {
 /// Clones share one WebSocket, which closes when the last clone, space and watch is dropped. A background task keeps it
 /// alive, renews the token and fails over to the next gateway. A command is retried with the same idempotency key until
 /// its deadline. Concurrent calls run in any order, and a call whose future is dropped may still run.
+///
+/// A busy client also connects to its other gateways, and sends each call for an entry or an entity to its leader's gateway.
 #[derive(Clone, Debug)]
 pub struct SharedClient {
     attempts: mpsc::Sender<Attempt>,
+    /// `None` with a single gateway.
+    router: Option<Arc<Router>>,
     /// Random, so that the user's other clients have other idempotency keys.
     seed: u128,
     next_id: Arc<AtomicU64>,
@@ -67,10 +74,29 @@ impl SharedClient {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(|error| Error::unreachable(&error))?;
         let (attempts, receiver) = mpsc::channel(QUEUED_CALLS_MAX);
-        let connection = Connection::new(gateways, random[0].into(), identity, Mode::Shared);
-        tokio::spawn(task::run(connection, receiver));
+        let identity = identity.serialised();
+        let connection = Connection::new(
+            gateways.clone(),
+            random[0].into(),
+            identity.clone(),
+            Mode::Shared,
+        );
+        let router = (gateways.count() > 1).then(Arc::<Router>::default);
+        if let Some(router) = router.clone() {
+            let routing = Arc::clone(&router).run(attempts.downgrade(), gateways, identity);
+            let routing = tokio::spawn(routing);
+            let on_connect =
+                move |gateway: usize| router.main_gateway.store(gateway, Ordering::Relaxed);
+            tokio::spawn(async move {
+                task::run(connection, receiver, on_connect).await;
+                routing.abort();
+            });
+        } else {
+            tokio::spawn(task::run(connection, receiver, |_| {}));
+        }
         let client = Self {
             attempts,
+            router,
             seed: u128::from_le_bytes(random),
             next_id: Arc::default(),
             deadline: deadline.min(DEADLINE_MAX),
@@ -113,6 +139,10 @@ impl SharedClient {
         data: String,
         kind: Kind,
     ) -> Result<R, Error> {
+        let direct = self
+            .router
+            .as_ref()
+            .and_then(|router| router.route(name, &data));
         let (id, name) = (self.new_id(), Quoted(name));
         let text = match kind.is_mutation() {
             true => {
@@ -122,11 +152,21 @@ impl SharedClient {
             false => format!(r#"{{"type":{name},"id":{id},"data":{data}}}"#),
         };
         drop(data);
-        decode(&self.send(id, text, kind).await?)
+        decode(&self.send_via(direct, id, text, kind).await?)
     }
 
     /// Retries a message until it gets a final response or its deadline passes. Returns the reply's data.
     pub(crate) async fn send(&self, id: u64, text: String, kind: Kind) -> Result<String, Error> {
+        self.send_via(None, id, text, kind).await
+    }
+
+    async fn send_via(
+        &self,
+        direct: Option<mpsc::Sender<Attempt>>,
+        id: u64,
+        text: String,
+        kind: Kind,
+    ) -> Result<String, Error> {
         if text.len() > MESSAGE_BYTES_MAX {
             let message = format!(
                 "the call has {} bytes, and a message at most {MESSAGE_BYTES_MAX}: split the value or the batch",
@@ -135,7 +175,8 @@ impl SharedClient {
             return Err(Error::local(Code::MessageTooLarge, message, Value::Null));
         }
         let call = Call::new(id, text, kind);
-        engine::send(self.attempts.clone(), call, self.deadline).await
+        let main = self.attempts.clone();
+        engine::send(Route { direct, main }, call, self.deadline).await
     }
 }
 

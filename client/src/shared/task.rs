@@ -20,12 +20,17 @@ impl Driver for Sender<Attempt> {
 }
 
 /// Connects whenever a call needs it. Ends when the last client is dropped.
-pub(super) async fn run(mut connection: Connection, mut attempts: Receiver<Attempt>) {
+pub(super) async fn run(
+    mut connection: Connection,
+    mut attempts: Receiver<Attempt>,
+    on_connect: impl Fn(usize),
+) {
     let mut permanent_failures = 0;
     while let Some(first) = attempts.recv().await {
         match connection.connect().await {
             Ok(()) => {
                 permanent_failures = 0;
+                on_connect(connection.gateway());
                 connection.enqueue(first);
                 serve(&mut connection, &mut attempts).await;
             }
@@ -64,7 +69,7 @@ fn copy(error: &Error) -> Error {
 }
 
 /// Returns when the socket is lost, or the last client is dropped.
-async fn serve(connection: &mut Connection, attempts: &mut Receiver<Attempt>) {
+pub(super) async fn serve(connection: &mut Connection, attempts: &mut Receiver<Attempt>) {
     while let Some(session) = connection.session() {
         // Sending makes room.
         session.flush();
