@@ -14,6 +14,7 @@ from ._connection import LOG, Connection, Mode, Request
 from ._doubt import Doubt
 from ._errors import Closed, Error, Unauthenticated, Unavailable, rejection
 from ._gateways import Gateways, remaining_lifetime_s
+from ._routing import Router
 from ._wire import Message, encode
 
 T = TypeVar("T")
@@ -62,6 +63,7 @@ class Session:
         self._connecting: asyncio.Task[Connection] | None = None
         self._checking: asyncio.Task[None] | None = None
         self._token: str | None = None
+        self._router = Router(self._gateways.urls, self._open_direct, self.spawn)
 
     def _enter_loop(self) -> None:
         """Starts afresh in a forked child, or after the previous event loop has been closed."""
@@ -123,14 +125,23 @@ class Session:
     async def command(self, name: str, data: object, key: str | None, mode: Mode = "batched") -> Any:
         key = key_or_random(key)
         body = encode({"type": name, "key": key, "data": data})
-        return (await self.retry(lambda connection: connection.send(body, mode), key))["data"]
+        return (await self.retry(lambda connection: connection.send(body, mode), key, call=(name, data)))["data"]
 
     async def query(self, name: str, data: object, mode: Mode = "batched") -> Any:
         body = encode({"type": name, "data": data})
-        return (await self.retry(lambda connection: connection.send(body, mode)))["data"]
+        return (await self.retry(lambda connection: connection.send(body, mode), call=(name, data)))["data"]
 
-    async def retry(self, send: Callable[[Connection], Request], key: str | None = None, wait_s: float = 0) -> Message:
-        """Calls `send` for each attempt, until one has a final answer. `key` is None if nothing can change."""
+    async def retry(
+        self,
+        send: Callable[[Connection], Request],
+        key: str | None = None,
+        wait_s: float = 0,
+        call: tuple[str, object] | None = None,
+    ) -> Message:
+        """Calls `send` for each attempt, until one has a final answer. `key` is None if nothing can change.
+
+        With the name and the data in `call`, the first attempt may go to the leader's gateway.
+        """
         self._enter_loop()
         doubt = Doubt()
         unanswered: Request | None = None
@@ -138,9 +149,10 @@ class Session:
         failure: Error
         try:
             async with asyncio.timeout(self._timeout_s + wait_s), contextlib.nullcontext() if wait_s else self._turns:
+                direct = self._router.route(*call) if call and not self.is_closed else None
                 for pause in backoff():
                     try:
-                        connection = await self._connect()
+                        connection, direct = direct or await self._connect(), None
                     except ConnectionError as error:
                         cause = error
                         await asyncio.sleep(pause)
@@ -209,6 +221,7 @@ class Session:
                 errors.append(error)
                 continue
             self._connection, self._token = Connection(socket, self._decoder), token
+            self._router.main, self._router.main_url = self._connection, url
             self.spawn(self._serve(self._connection))
             return self._connection
         for failure in errors:
@@ -217,6 +230,14 @@ class Session:
         # All calls share this pause, so their number does not multiply the attempts.
         await asyncio.sleep(BACKOFF_MAX_S / 10)
         raise ConnectionError("; ".join(map(str, errors)))
+
+    async def _open_direct(self, url: str) -> Connection:
+        """A connection to this gateway, which renews its own token and is not reopened."""
+        child = self.child()
+        child._token = await self._gateways.token()
+        connection = Connection(await self._gateways.open(url, child._token), self._decoder)
+        child.spawn(child._serve(connection))
+        return connection
 
     async def _serve(self, connection: Connection) -> None:
         renewal = self.spawn(self._renew(connection))
