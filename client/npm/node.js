@@ -1,6 +1,7 @@
 /** The package's entry point in Node.js. It uses the WebSocket of `ws`, because Node.js 20 has no global one. */
 /** @import { SpacegridOptions } from "./spacegrid.js" */
 import { WebSocket } from "ws";
+import { Router } from "./routing.js";
 import { Spacegrid as Portable } from "./spacegrid.js";
 
 export * from "./spacegrid.js";
@@ -17,6 +18,15 @@ class NodeSocket extends WebSocket {
 export class Spacegrid extends Portable {
   /** @param {SpacegridOptions} [options] */
   constructor(options = {}) {
-    super({ ...options, WebSocket: options.WebSocket ?? NodeSocket });
+    const complete = { ...options, WebSocket: options.WebSocket ?? NodeSocket };
+    super(complete);
+    this._router = [options.url].flat().length > 1 ? new Router(this, complete) : null;
+  }
+
+  /** @override @param {string} token */
+  async authenticate(token) {
+    await super.authenticate(token);
+    // The direct connections still have the old token's roles.
+    this._router?.disconnect();
   }
 }

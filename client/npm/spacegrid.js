@@ -523,6 +523,8 @@ export class Spacegrid {
     if (!this.url) {
       throw new TypeError("`url` is needed: the gateway's address, such as http://127.0.0.1:7700");
     }
+    /** Set by node.js. @type {{send(waiting: Waiting): void} | null} */
+    this._router = null;
     /** For spaces.js. */
     this._helpers = { parseExact, stringifyExact, checkNumbers, backoffMs };
     /** @type {Identity} */
@@ -932,7 +934,7 @@ export class Spacegrid {
   _sendAttempt(waiting) {
     if (this._status === "open") {
       waiting.doubt.sent();
-      this._send(waiting.message);
+      this._router ? this._router.send(waiting) : this._send(waiting.message);
     }
   }
 

@@ -19,11 +19,12 @@ import { Doubt, errorOf, newKey } from "./spacegrid.js";
  * @typedef {{parseExact: (text: string) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown, integerBits: number) => void,
  *   backoffMs: (attempt: number) => number}} Helpers
  * @typedef {Spacegrid & {deadlineMs: number, _helpers: Helpers, _nextId: number, _socket: WebSocket | null, _pingId: string,
+ *   _router?: {route(type: string, data: object): {client: Client} | undefined} | null,
  *   _wake(): void, _ping(): void, _checkGateway(): void, _tellLive(): void, _emit(name: "error", error: Error): void,
  *   _subscribe(topic: object, handlers: object): Subscription, on(name: "_answer", listener: (answer: Answer) => void): void}} Client
  *   the client with the private parts that this module uses
- * @typedef {{id: number, space: string, type: string, key?: string, text: string, bytes: number, isWaiting: boolean, queue: Set<Call>, attempt: number,
- *   isSent?: boolean, doubt: Doubt, lastError?: SpacegridError, retry?: ReturnType<typeof setTimeout>,
+ * @typedef {{id: number, space: string, type: string, key?: string, text: string, bytes: number, isWaiting: boolean, attempt: number,
+ *   kind: "reads" | "writes" | "singles", queue?: Set<Call>, isSent?: boolean, doubt: Doubt, lastError?: SpacegridError, retry?: ReturnType<typeof setTimeout>,
  *   finish: (error: SpacegridError | null, data?: unknown) => void}} Call
  */
 
@@ -58,11 +59,13 @@ const PATHS = { space_write: "/v1/space-writes", space_patch: "/v1/space-patches
 
 /** Sends the calls of all spaces of one client: in batches, and again under the same keys until their deadlines. */
 class Batcher {
-  /** @param {Client} client */
-  constructor(client) {
+  /** @param {Client} client @param {Batcher} [main] for a direct connection to a leader's gateway: the batcher that retries its calls */
+  constructor(client, main) {
     this.client = client;
+    /** @type {Batcher} */
+    this.main = main ?? this;
     /** All that are unfinished. @type {Set<Call>} */
-    this.calls = new Set();
+    this.calls = main?.calls ?? new Set();
     /** Reads are batched apart, so that they do not wait for a commit. @type {Set<Call>} */
     this.reads = new Set();
     /** @type {Set<Call>} */
@@ -80,7 +83,7 @@ class Batcher {
     /** @type {ReturnType<typeof setInterval> | undefined} */
     this.watchdog = undefined;
     client.on("_answer", (answer) => this.onAnswer(answer));
-    client.on("status", () => this.onStatus());
+    client.on("status", () => (main ? this.handBack() : this.onStatus()));
     client.on("error", (error) => {
       // A call that may have run waits for its deadline or for a valid token.
       if ("code" in error && error.code === "unauthenticated") {
@@ -115,32 +118,45 @@ class Batcher {
       }
       return client.post(path, client._helpers.parseExact(json), { key, deadlineMs: timeoutMs, signal });
     }
-    const batched = key === undefined ? this.reads : this.writes;
-    const queue = waitMs > 0 || type === "space_query" ? this.singles : batched;
+    const batched = key === undefined ? "reads" : "writes";
+    const kind = waitMs > 0 || type === "space_query" ? "singles" : batched;
+    const batcher = this.batcherFor(type, data);
     return new Promise((resolve, reject) => {
       /** @type {Call["finish"]} */
       const finish = (error, reply) => {
         clearTimeout(timer);
         clearTimeout(call.retry);
         signal?.removeEventListener("abort", abort);
-        queue.delete(call);
+        call.queue?.delete(call);
         this.calls.delete(call);
         error ? reject(key ? call.doubt.resolve(error, key) : error) : resolve(reply);
       };
       /** @type {Call} */
-      const call = { id, space: data.space, type, key, text, bytes, isWaiting: waitMs > 0, queue, attempt: 0, doubt: new Doubt(), finish };
+      const call = { id, space: data.space, type, key, text, bytes, isWaiting: waitMs > 0, kind, attempt: 0, doubt: new Doubt(), finish };
       const abort = () => finish(aborted(key));
       const timer = setTimeout(() => finish(timedOut(call)), timeoutMs);
       signal?.addEventListener("abort", abort);
       this.calls.add(call);
-      this.enqueue(call);
+      batcher.enqueue(call);
       client._wake();
     });
   }
 
+  /** @param {string} type @param {object} data @returns {Batcher} */
+  batcherFor(type, data) {
+    const direct = this.client._router?.route(type, data)?.client;
+    if (!direct) {
+      return this;
+    }
+    const batcher = batchers.get(direct) ?? new Batcher(direct, this);
+    batchers.set(direct, batcher);
+    return batcher;
+  }
+
   /** @param {Call} call */
   enqueue(call) {
-    call.queue.add(call);
+    call.isSent = false;
+    call.queue = this[call.kind].add(call);
     this.schedule();
   }
 
@@ -223,7 +239,7 @@ class Batcher {
       call.doubt.rejected(error);
       if (error.isRetryable) {
         call.lastError = error;
-        call.retry = setTimeout(() => this.enqueue(call), error.retryAfterMs ?? this.client._helpers.backoffMs(call.attempt++));
+        call.retry = setTimeout(() => this.main.enqueue(call), error.retryAfterMs ?? this.client._helpers.backoffMs(call.attempt++));
       } else {
         call.finish(error);
       }
@@ -241,6 +257,14 @@ class Batcher {
     }
   }
 
+  /** Passes the unfinished calls of a lost direct connection to the main one. */
+  handBack() {
+    clearInterval(this.watchdog);
+    const calls = [...this.inFlight.values(), ...this.reads, ...this.writes].flat();
+    [this.inFlight, this.reads, this.writes].forEach((one) => one.clear());
+    calls.filter((call) => this.calls.has(call)).forEach((call) => this.main.enqueue(call));
+  }
+
   onStatus() {
     if (this.client.status === "open") {
       this.schedule();
@@ -254,8 +278,7 @@ class Batcher {
       if (this.client.status === "closed") {
         call.finish(aborted(call.key));
       } else if (call.isSent) {
-        call.isSent = false;
-        call.queue.add(call);
+        this.enqueue(call);
       }
     }
   }

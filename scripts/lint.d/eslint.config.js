@@ -12,7 +12,7 @@ export default defineConfig(
   },
   { files: ["**/tests/**/*.js"], languageOptions: { globals: globals.browser } },
   { files: ["examples/*/page/*.js"], languageOptions: { globals: globals.browser } },
-  { files: ["scripts/**/*.js", "benches/**/*.js", "client/npm/node.js"], languageOptions: { globals: globals.node } },
+  { files: ["scripts/**/*.js", "benches/**/*.js", "client/npm/{node,routing}.js"], languageOptions: { globals: globals.node } },
   { files: ["benches/peers/**/*.js"], languageOptions: { globals: { Bun: "readonly" } } },
   {
     files: ["web/**/*.js", "apps/web/**/*.js", "client/npm/space*.js"],

@@ -4,6 +4,7 @@ import { EventEmitter, once } from "node:events";
 import process from "node:process";
 import { WebSocket } from "ws";
 import "./client_faults.js";
+import "./client_routing.js";
 import { Spacegrid, trusted } from "./spacegrid.js";
 import { Space } from "./spaces.js";
 

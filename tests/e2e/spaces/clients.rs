@@ -215,11 +215,15 @@ async fn javascript(grid: &Grid, folder: &Path) {
     }
     std::fs::write(folder.join("package.json"), r#"{"type":"module"}"#).expect("written");
     std::fs::write(folder.join("main.js"), include_str!("clients.js")).expect("written");
-    std::fs::write(
-        folder.join("client_faults.js"),
-        include_str!("client_faults.js"),
-    )
-    .expect("written");
+    for (source, name) in [
+        ("tests/e2e/spaces", "client_faults.js"),
+        ("tests/e2e/spaces", "client_routing.js"),
+        ("client/npm", "node.js"),
+        ("client/npm", "routing.js"),
+        ("client/tests", "slots.json"),
+    ] {
+        std::fs::copy(project.join(source).join(name), folder.join(name)).expect("copied");
+    }
     grid.run(&["space", "create", "tasks", "--index", "rank"])
         .done();
     let (_reserved, closed) = closed_port();
