@@ -56,7 +56,8 @@ def await_quiet(sides: list[Side]) -> None:
 
 def measure(sides: list[Side], options: Namespace) -> dict[str, Runs]:
     found = {}
-    for side in sides:
+    # Sides with the same servers share their records.
+    for side in {tuple(side.pids): side for side in reversed(sides)}.values():
         side.run(Work("load", 16, LOAD_S_MAX, 1, None), 50)
     for batch, workload in product(options.batches, options.workloads):
         # Without writes, the two Redis settings do the same.

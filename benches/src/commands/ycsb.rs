@@ -7,7 +7,7 @@ use jiff::SignedDuration;
 
 use super::common::positive_duration;
 use crate::context::Context;
-use crate::ycsb::{self, Target, Workload, YcsbPlan};
+use crate::ycsb::{self, Target, Via, Workload, YcsbPlan};
 
 /// `grid load ycsb`
 #[derive(Debug, Args)]
@@ -33,6 +33,9 @@ pub(crate) struct YcsbArgs {
     /// Operations in each request; 50 records fill a WebSocket message
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=50))]
     batch: u64,
+    /// How requests reach the grid's gateways
+    #[arg(long, value_enum, default_value = "leaders", conflicts_with_all = ["etcd", "redis"])]
+    via: Via,
     /// Open all connections as one service; needs --identity-key. `load` then opens the space to every token
     #[arg(long, conflicts_with_all = ["etcd", "redis"])]
     service: bool,
@@ -65,6 +68,7 @@ pub(super) async fn run(context: &Context, args: &YcsbArgs) -> anyhow::Result<()
         duration: positive_duration(args.duration, "--duration")?,
         connections: args.connections as usize,
         batch: args.batch,
+        via: args.via,
     };
     let report = ycsb::run(context, &target, plan).await?;
     context.output.result(&report, || report.text())

@@ -3,6 +3,7 @@
 //! One closed loop drives all three: each connection has one batch in flight. An update replaces the whole record (YCSB's
 //! `writeallfields`), because etcd cannot change a part of a value.
 
+mod client;
 mod etcd;
 mod redis;
 mod space;
@@ -16,17 +17,20 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use hdrhistogram::Histogram;
 use serde::Serialize;
+use spacegrid_client::Identity;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
+use uuid::Uuid;
 
 use crate::api::random_uuid;
 use crate::context::Context;
-use crate::harness::identity::service_token;
+use crate::harness::identity::{service_token, user_token};
 use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::GatewayAddresses;
+use client::Client;
 use etcd::Etcd;
 use redis::Redis;
-use space::Space;
+use space::{Routes, Space};
 pub(crate) use workload::Workload;
 use workload::{Operation, Records};
 
@@ -45,6 +49,18 @@ pub(crate) enum Target {
     },
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Via {
+    /// Send each operation to its leader's gateway; like `spread` for batches and older grids
+    Leaders,
+    /// Spread the connections over the gateways, as a load balancer does
+    Spread,
+    /// Use only the first gateway
+    One,
+    /// Share one Rust client, which routes and batches; --connections counts its callers
+    Client,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct YcsbPlan {
     pub(crate) workload: Workload,
@@ -55,6 +71,7 @@ pub(crate) struct YcsbPlan {
     pub(crate) duration: Duration,
     pub(crate) connections: usize,
     pub(crate) batch: u64,
+    pub(crate) via: Via,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -84,6 +101,7 @@ impl Report {
 
 enum Connection {
     Space(Space),
+    Client(Client),
     Etcd(Etcd),
     Redis(Redis),
 }
@@ -93,6 +111,7 @@ impl Connection {
     async fn execute(&mut self, batch: &[Operation]) -> anyhow::Result<u64> {
         match self {
             Self::Space(space) => space.execute(batch).await,
+            Self::Client(client) => client.execute(batch).await.map(|()| 0),
             Self::Etcd(etcd) => etcd.execute(batch).await.map(|()| 0),
             Self::Redis(redis) => redis.execute(batch).await.map(|()| 0),
         }
@@ -105,6 +124,43 @@ async fn dial(address: SocketAddr) -> anyhow::Result<TcpStream> {
         .with_context(|| format!("cannot connect to {address}"))?;
     stream.set_nodelay(true)?;
     Ok(stream)
+}
+
+/// Connects as `service` if it has a token, and otherwise as new users.
+async fn open_sockets(
+    urls: &[String],
+    service: Uuid,
+    token: Option<String>,
+    plan: YcsbPlan,
+) -> anyhow::Result<Vec<Connection>> {
+    let gateways = GatewayAddresses::new(urls)?;
+    let routes = match plan.via == Via::Leaders && plan.batch == 1 && urls.len() > 1 {
+        true => Routes::ask(&gateways, urls.len()).await?,
+        false => None,
+    };
+    let mut all = Vec::new();
+    for number in 0..plan.connections {
+        let chosen = match (&routes, plan.via) {
+            (Some(_), _) => 0..urls.len(),
+            (None, Via::One) => 0..1,
+            (None, _) => number..number + 1,
+        };
+        let (user, mut sockets) = (random_uuid()?, Vec::new());
+        for gateway in chosen {
+            sockets.push(match token {
+                Some(_) => {
+                    Box::pin(gateways.open_with(gateway, service, token.clone(), "")).await?
+                }
+                None => gateways.open(gateway, user).await?,
+            });
+        }
+        all.push(Connection::Space(Space::new(
+            sockets,
+            routes.clone(),
+            number,
+        )));
+    }
+    Ok(all)
 }
 
 async fn connect(
@@ -123,16 +179,13 @@ async fn connect(
             if plan.workload == Workload::Load {
                 space::create(&api, token.is_some()).await?;
             }
-            let gateways = GatewayAddresses::new(api.gateways())?;
-            for number in 0..plan.connections {
-                let socket = match token {
-                    Some(_) => {
-                        Box::pin(gateways.open_with(number, service, token.clone(), "")).await?
-                    }
-                    None => gateways.open(number, random_uuid()?).await?,
-                };
-                all.push(Connection::Space(Space::new(socket, number)));
+            if plan.via != Via::Client {
+                return Box::pin(open_sockets(api.gateways(), service, token, plan)).await;
             }
+            let token = token.or_else(|| user_token(service));
+            let identity = token.map_or(Identity::trusted(service), Identity::token);
+            let client = Box::pin(Client::connect(api.gateways(), identity)).await?;
+            all.resize_with(plan.connections, || Connection::Client(client.clone()));
         }
         Target::Etcd(members) => {
             for member in members.iter().cycle().take(plan.connections) {

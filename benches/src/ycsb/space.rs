@@ -4,15 +4,18 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
+use grid_core::SlotLayout;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 use spacegrid_client::Socket;
 
 use super::workload::Operation;
-use crate::api::Api;
+use crate::api::{Api, random_uuid};
+use crate::harness::session::GatewayAddresses;
 
-const SPACE: &str = "ycsb";
+pub(super) const SPACE: &str = "ycsb";
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 
 #[derive(Deserialize)]
@@ -104,16 +107,63 @@ fn unfinished<'a>(calls: &[Call<'a>], text: &str) -> anyhow::Result<Vec<Call<'a>
     Ok(again)
 }
 
+/// The gateway of each partition's leader at the start of a run.
+#[derive(Clone)]
+pub(super) struct Routes {
+    layout: SlotLayout,
+    gateways: Vec<usize>,
+}
+
+impl Routes {
+    /// `None` if a gateway does not say what it leads, or if none leads anything.
+    pub(super) async fn ask(
+        addresses: &GatewayAddresses,
+        count: usize,
+    ) -> anyhow::Result<Option<Self>> {
+        #[derive(Deserialize)]
+        struct Reply {
+            partitions: u16,
+            leads: Vec<usize>,
+        }
+        let mut gateways = Vec::new();
+        for gateway in 0..count {
+            let mut socket = addresses.open(gateway, random_uuid()?).await?;
+            let ping = json!({"type": "ping", "routes": []}).to_string();
+            socket.send(ping.into()).await?;
+            let pong: Value = serde_json::from_str(socket.receive().await?.as_str())?;
+            let Ok(reply) = Reply::deserialize(&pong["data"]["routes"]) else {
+                return Ok(None);
+            };
+            for partition in reply.leads {
+                gateways.resize(usize::from(reply.partitions), 0_usize);
+                *gateways
+                    .get_mut(partition)
+                    .context("an unknown partition")? = gateway;
+            }
+        }
+        Ok(SlotLayout::new(gateways.len() as u32).map(|layout| Self { layout, gateways }))
+    }
+
+    fn gateway_of(&self, key: &str) -> usize {
+        let hash = Sha256::digest(format!("spacegrid-entity/{SPACE}/entry/{key}/"));
+        let id = uuid::Builder::from_custom_bytes(std::array::from_fn(|index| hash[index]));
+        self.gateways[self.layout.partition_of(id.into_uuid()).0 as usize]
+    }
+}
+
 pub(super) struct Space {
-    socket: Box<Socket>,
+    /// With routes, one for each gateway.
+    sockets: Vec<Socket>,
+    routes: Option<Routes>,
     next_id: u64,
 }
 
 impl Space {
-    /// The socket's user must be new, so that its idempotency keys are unused. Each connection `number` has its own range of them.
-    pub(super) fn new(socket: Socket, number: usize) -> Self {
+    /// The sockets' user must be new, so that its idempotency keys are unused. Each connection `number` has its own range of them.
+    pub(super) fn new(sockets: Vec<Socket>, routes: Option<Routes>, number: usize) -> Self {
         Self {
-            socket: Box::new(socket),
+            sockets,
+            routes,
             next_id: ((number as u64) << 32) + 1,
         }
     }
@@ -122,11 +172,14 @@ impl Space {
     pub(super) async fn execute(&mut self, batch: &[Operation]) -> anyhow::Result<u64> {
         let mut calls: Vec<Call<'_>> = (self.next_id..).zip(batch).collect();
         self.next_id += batch.len() as u64;
+        let route = self.routes.as_ref().zip(batch.first());
+        let gateway = route.map_or(0, |(routes, first)| routes.gateway_of(&first.key));
+        let socket = &mut self.sockets[gateway];
         let mut retries = 0;
         loop {
             let message = encode(&calls)?;
-            self.socket.send(message.into()).await?;
-            let answer = self.socket.receive().await?;
+            socket.send(message.into()).await?;
+            let answer = socket.receive().await?;
             calls = unfinished(&calls, answer.as_str())?;
             if calls.is_empty() {
                 return Ok(retries);
