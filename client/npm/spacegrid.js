@@ -280,14 +280,15 @@ export function newKey() {
 /** Matches each string and each number of a JSON text. */
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Like `JSON.parse`, but an integer from 2^53 becomes a bigint, unless it can be a unit's float: 40 digits, at most 17 significant. @param {string} text @returns {any} */
-function parseExact(text) {
+/** Like `JSON.parse`, but an integer from 2^53 becomes a bigint. Only spaces mark their floats, so elsewhere 40 digits are a float. @param {string} text @returns {any} */
+function parseExact(text, isFromSpace = false) {
   if (!/(?:[^\w".]|^)(?:9|\d\d)\d{15}/.test(text)) {
     return JSON.parse(text);
   }
   // The mark is random, so that no string of the text can pass for a number.
   const mark = newKey();
-  const marked = text.replace(JSON_TOKEN, (token) => (/^-?(?:\d{16,39}|\d{17,}[1-9]0*)$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token));
+  const integer = isFromSpace ? /^-?\d{16,}$/ : /^-?\d{16,39}$/;
+  const marked = text.replace(JSON_TOKEN, (token) => (integer.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token));
   return JSON.parse(marked, (_, value) => (typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value));
 }
 
@@ -319,7 +320,7 @@ function checkNumbers(input, integerBits = 128) {
 async function readJson(response) {
   const text = await response.text();
   try {
-    return parseExact(text);
+    return parseExact(text, /\/v1\/space(?:-|s\/)/.test(response.url));
   } catch {
     return null;
   }
@@ -1276,6 +1277,11 @@ export class Spacegrid {
     let message;
     try {
       message = parseExact(text);
+      if (/[:,[]-?\d{40}/.test(text)) {
+        // A reply that no request here waits for belongs to the batcher of spaces.
+        const type = message.type === "reply" ? this._waiting.get(message.id)?.message.type : message.type;
+        message = parseExact(text, type === undefined || type.startsWith("space_"));
+      }
     } catch {
       this._emit("error", errorOf("internal", "the server sent something that is no JSON"));
       return;

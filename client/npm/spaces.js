@@ -16,7 +16,7 @@ import { Doubt, errorOf, newKey } from "./spacegrid.js";
 /**
  * @typedef {{type: string, id?: unknown, data: any, code: string, message: string, detail?: Detail}} Answer
  * @typedef {{cursor: string | null, isOpen: boolean, isCurrent: boolean, isLive: boolean, close: () => void}} Subscription
- * @typedef {{parseExact: (text: string) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown, integerBits: number) => void,
+ * @typedef {{parseExact: (text: string, isFromSpace: boolean) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown, integerBits: number) => void,
  *   backoffMs: (attempt: number) => number}} Helpers
  * @typedef {Spacegrid & {deadlineMs: number, _helpers: Helpers, _nextId: number, _socket: WebSocket | null, _pingId: string,
  *   _router?: {route(type: string, data: object): {client: Client} | undefined} | null,
@@ -116,7 +116,7 @@ class Batcher {
       if (!path) {
         throw errorOf("message_too_large", `the call has ${bytes} bytes: shorten its key or filter`);
       }
-      return client.post(path, client._helpers.parseExact(json), { key, deadlineMs: timeoutMs, signal });
+      return client.post(path, client._helpers.parseExact(json, true), { key, deadlineMs: timeoutMs, signal });
     }
     const batched = key === undefined ? "reads" : "writes";
     const kind = waitMs > 0 || type === "space_query" ? "singles" : batched;

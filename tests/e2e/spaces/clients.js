@@ -94,7 +94,7 @@ await space.lock("lock", () => assert.rejects(space.lock("lock", () => {}, { wai
 const lost = space.lock("lock", (lock) => Promise.all([once(lock.signal, "abort"), space.delete("lock")]), { leaseMs: 2_000 });
 await assert.rejects(lost, { code: "lease_lost" });
 
-const numbers = [6.022e23, 1e20, 2 ** 80, 1e300, 10n ** 20n, 3n ** 100n];
+const numbers = [6.022e23, 1e20, 2 ** 80, 1e300, 10n ** 20n, 10n ** 40n, 3n ** 100n];
 await space.write("video", { numbers }, { delayMs: 1 });
 const stop = new AbortController();
 await space.work(async (held) => {
