@@ -79,7 +79,7 @@ pub(crate) struct CachedUnit {
     pub(super) interface: Interface,
     pub(super) limits: Limits,
     /// When the query that last confirmed this entry began.
-    checked_at: Mutex<Instant>,
+    checked_at: RwLock<Instant>,
     /// By partition.
     throttles: Vec<Mutex<Throttles>>,
     /// Call counters by outcome: commands at index 0, queries at index 1.
@@ -110,7 +110,7 @@ impl CachedUnit {
             manifest_json: active.manifest,
             interface: manifest.interface(),
             limits,
-            checked_at: Mutex::new(checked_at),
+            checked_at: RwLock::new(checked_at),
             throttles: layout.iter().map(|_| Mutex::default()).collect(),
             calls: [Kind::Command, Kind::Query]
                 .map(|kind| OUTCOMES.map(|outcome| counter(kind, outcome))),
@@ -130,7 +130,7 @@ impl CachedUnit {
     }
 
     pub(crate) fn is_recent(&self) -> bool {
-        self.checked_at.lock().elapsed() < RECENT_AGE_MAX
+        self.checked_at.read().elapsed() < RECENT_AGE_MAX
     }
 
     /// `None` if the unit has no such entity type.
@@ -226,7 +226,7 @@ impl Catalog {
     ) -> Result<Option<bool>, Failure> {
         let cached = self
             .cached(&address.unit)
-            .filter(|unit| *unit.checked_at.lock() > since);
+            .filter(|unit| *unit.checked_at.read() > since);
         let found = match cached {
             Some(unit) => Ok(unit),
             None => self.fetch_for(grid, address).await,
@@ -291,7 +291,7 @@ impl Catalog {
         let cached = self.cached(unit);
         if let Some(known) = cached
             .as_ref()
-            .filter(|known| *known.checked_at.lock() > requested_at)
+            .filter(|known| *known.checked_at.read() > requested_at)
         {
             return Ok(Arc::clone(known));
         }
@@ -314,7 +314,7 @@ impl Catalog {
                 && known.limits == limits
         };
         if let Some(known) = cached.filter(is_same) {
-            *known.checked_at.lock() = began;
+            *known.checked_at.write() = began;
             return Ok(known);
         }
         let known = Arc::new(CachedUnit::new(active, limits, grid.layout, began)?);
