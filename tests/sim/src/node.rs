@@ -5,13 +5,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-use app_rules::Unit;
 use app_rules::accounts::person::MailOutcome;
 use app_rules::desk::webhook::WebhookOutcome;
 use app_rules::domains::{Task, decode_task, encode_result};
+use app_rules::{Answer, Query, Unit};
 use grid::elastic::ScaleStatus;
 use grid::simulation::{Listener, enter};
-use grid::{FeedError, FeedSlice, GridClient, GridNode, MemberChange, NodeOptions, StartError};
+use grid::{
+    Answered, FeedError, FeedSlice, GridClient, GridNode, MemberChange, NodeOptions, Read,
+    StartError,
+};
 use grid_config::{ClusterSettings, NodeSettings};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Cursor, PartitionId};
@@ -171,6 +174,23 @@ pub(crate) async fn run(plan: Plan, node: u64, shared: Rc<RefCell<Shared>>) -> t
     std::future::pending().await
 }
 
+fn read_under_lease(
+    client: &GridClient<Unit>,
+    partition: PartitionId,
+    query: &Query,
+) -> Option<Answered<Answer>> {
+    client.read_under_lease(partition, |state| {
+        let whole = state
+            .answer(query, None)
+            .filter(|part| part.looked_upto.is_none())?;
+        Some(Answered {
+            answer: *whole.answer.downcast::<Answer>().ok()?,
+            position: Cursor::after_entry(partition, state.applied_index()),
+            age: None,
+        })
+    })?
+}
+
 async fn serve(
     client: GridClient<Unit>,
     request: Request,
@@ -188,7 +208,13 @@ async fn serve(
             Response::Executed(client.execute(partition, command, deadline).await)
         }
         Operation::Query(query, read) => {
-            Response::Answered(client.query(partition, query, read, deadline).await)
+            // Like a gateway, which sends a query only if its own node has no lease.
+            let local =
+                (read == Read::Linearizable).then(|| read_under_lease(&client, partition, &query));
+            Response::Answered(match local.flatten() {
+                Some(answered) => Ok(answered),
+                None => client.query(partition, query, read, deadline).await,
+            })
         }
         Operation::Pumped(index) => {
             // If this checkpoint is lost, the next one covers it.
