@@ -76,6 +76,14 @@ pub(crate) async fn run(context: &Context, command: ReconcileCommand) -> anyhow:
                 item.state = book(&api, &item.record, &resolution).await?;
             }
             context.output.result(&items, || items_text(&items))?;
+            let ignored = items
+                .iter()
+                .filter(|item| !took_effect(&resolution, item.state))
+                .count();
+            if ignored > 0 {
+                context.output.print(&format!("--as {resolution} did not apply to {ignored} of these records. A closed record is final, and `wallet` books only a user's top-up, or a payout that the balance covers"))?;
+                return Err(Failure::Reported.into());
+            }
             return Ok(());
         }
     }
@@ -97,6 +105,15 @@ pub(crate) async fn run(context: &Context, command: ReconcileCommand) -> anyhow:
         .output
         .result(&status, || status_text(progress, open))?;
     Ok(())
+}
+
+/// A retry only compares again, so any state is a valid result of it.
+fn took_effect(resolution: &str, state: ItemState) -> bool {
+    match resolution {
+        "wallet" => matches!(state, ItemState::Booked | ItemState::Known),
+        "dismissed" => state == ItemState::Dismissed,
+        _ => true,
+    }
 }
 
 fn not_restored() -> Failure {
@@ -153,7 +170,7 @@ fn read_records(file: &Path) -> anyhow::Result<Vec<ProviderRecord>> {
 
 async fn import(context: &Context, api: &Api, file: &Path) -> anyhow::Result<()> {
     let mut records = read_records(file)
-        .map_err(|error| Failure::Usage(format!("{}: {error:#}", file.display())))?;
+        .map_err(|error| Failure::BadInput(format!("{}: {error:#}", file.display())))?;
     let since = act(api, "status").await?.ok_or_else(not_restored)?.since;
     let total = records.len();
     records.retain(|record| record.at >= since);
@@ -175,6 +192,9 @@ fn status_text(progress: Option<&Progress>, open: usize) -> String {
     let money = match progress.until {
         _ if progress.is_paying => "are sent",
         None => "wait for the listing, which starts after `grid outbox release`",
+        Some(_) if progress.is_confirmed => {
+            "resume after the next complete listing: your import is confirmed"
+        }
         Some(_) => "wait for the listing",
     };
     let problem = progress.problem.as_deref().unwrap_or("none");
@@ -219,4 +239,19 @@ fn items_text(items: &[Item]) -> String {
         ]);
     }
     format!("{rows}\n\nThe states are explained in docs/guides/payments.md, \"After a restore\".")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_resolution_that_the_grid_did_not_apply_is_a_failure() {
+        assert!(took_effect("wallet", ItemState::Booked));
+        assert!(took_effect("dismissed", ItemState::Dismissed));
+        assert!(took_effect("retry", ItemState::UnknownPayment));
+        assert!(!took_effect("wallet", ItemState::UnknownPayment));
+        assert!(!took_effect("wallet", ItemState::Dismissed));
+        assert!(!took_effect("dismissed", ItemState::Booked));
+    }
 }

@@ -313,8 +313,11 @@ impl DataDir {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => self.make_secret(name)?,
             Err(error) => return Err(self.unusable(&format!("cannot be read: {error}")).into()),
         };
-        parse_secret(text.trim())
-            .ok_or_else(|| self.unusable(&format!("has a damaged {name}")).into())
+        let hint = "the signing key must be 64 hexadecimal digits on a line of their own";
+        parse_secret(text.trim()).ok_or_else(|| {
+            self.unusable(&format!("has a damaged {name}: {hint}"))
+                .into()
+        })
     }
 
     fn make_secret(&self, name: &str) -> anyhow::Result<String> {

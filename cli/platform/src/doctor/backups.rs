@@ -2,6 +2,7 @@
 
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
+use crate::recovery::outbox_hold::is_staging;
 use crate::status::backups::BackupStatus;
 
 /// A backup is overdue after two intervals and this time. The alert `BackupOld` has the same rule.
@@ -10,6 +11,7 @@ const MARGIN_S: u64 = 600;
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let nodes: Vec<(u64, u64, BackupStatus)> = observed
         .statuses()
+        .filter(|(_, status)| !is_staging(status))
         .filter_map(|(id, status)| Some((id, status.clock_ms, BackupStatus::of(status)?)))
         .collect();
     // The first node with a schedule takes the backups.
@@ -91,6 +93,18 @@ mod tests {
         }
         check(&observed, &mut findings);
         findings.iter().map(|finding| finding.code).collect()
+    }
+
+    #[test]
+    fn a_staging_copy_needs_no_schedule() {
+        let (mut observed, mut findings) = (healthy(), Vec::new());
+        let status = node(&mut observed, 1);
+        status.grid_id = grid_core::restore::staging_id(uuid::Uuid::nil()).to_string();
+        status
+            .attached
+            .insert(ATTACHED_BACKUP.to_owned(), json!({"is_production": true}));
+        check(&observed, &mut findings);
+        assert!(findings.is_empty());
     }
 
     #[test]

@@ -86,9 +86,15 @@ pub(super) fn check_keys(
 ) -> anyhow::Result<()> {
     let directory = &context.data_dir;
     let lost = |path: PathBuf, what: &str| {
+        let effect = match path == directory.ticket_key_path() {
+            true => {
+                "tickets sold so far would be rejected at check-in, and logins would be invalid"
+            }
+            false => "the tokens that it signed would be invalid",
+        };
         let text = format!(
-            "{} {what}: tickets sold so far would be rejected at check-in, and logins would be invalid. \
-             Restore your copy of the key (a backup has ticket.key). If it is permanently lost, start \
+            "{} {what}: {effect}. \
+             Restore your copy of the key (a backup has it). If it is permanently lost, start \
              once with --new-keys",
             path.display()
         );
@@ -117,7 +123,9 @@ pub(super) fn check_keys(
         let ids: Vec<String> = ids.into_iter().map(hex::encode).collect();
         let before = saved.keys.insert(name.to_owned(), ids[0].clone());
         if !new_keys && before.is_some_and(|before| !ids.contains(&before)) {
-            return Err(lost(path, "is not the one that this grid has used").into());
+            let what = "is not the one that this grid has used (a rotation needs a restart after \
+                        each step of docs/operating/secrets.md)";
+            return Err(lost(path, what).into());
         }
     }
     directory.audit_key()?;
