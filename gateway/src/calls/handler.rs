@@ -115,7 +115,7 @@ impl Call {
     }
 }
 
-fn serialise_response(
+pub(crate) fn serialise_response(
     answer: &impl CallResponse,
     mut ignored_fields: Vec<String>,
 ) -> Result<CallResult, Failure> {

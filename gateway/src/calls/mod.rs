@@ -24,6 +24,7 @@ mod untagged;
 pub use crate::auth::authorisation::Permission;
 pub use call::{BodyGuard, Call, Cost, Decoded, Signature, StartFn};
 pub use context::{CallContext, CallResponse, CallResult, Positioned, Work};
+pub(crate) use handler::serialise_response;
 pub use handler::{Input, Serve};
 pub use operation::{Operation, Requester, derived_bits};
 pub use raw_request::{PathValues, RawRequest};

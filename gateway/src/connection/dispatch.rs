@@ -18,7 +18,7 @@ use super::overload::Priority;
 use super::pong;
 use super::session::Session;
 use super::watches::TAKES_PER_CONNECTION_MAX;
-use super::work;
+use super::work::{self, WorkOutcome};
 use crate::auth::authorisation::Action;
 use crate::calls::Permission;
 use crate::failure::Failure;
@@ -30,6 +30,7 @@ use crate::protocol::pace::Pace;
 use crate::protocol::request::{BadMessage, CallMessage, Envelope, Request};
 use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
+use crate::spaces::direct_read::DirectRead;
 use crate::spaces::take;
 use crate::topics::freshness::stale_failure;
 use crate::topics::{EndReason, ResumeRequest, Subscriber};
@@ -149,27 +150,7 @@ impl Session {
             Request::Call(call_message) if take::may_wait(call_message) => {
                 self.start_waiting_take(&envelope, call_message, text.len());
             }
-            Request::Call(call_message) => {
-                let permit = match self
-                    .shared
-                    .admission
-                    .admit(call_message.call.class, text.len())
-                {
-                    Ok(permit) => permit,
-                    Err(failure) => return self.reject(kind, envelope.id, failure),
-                };
-                // Further messages follow the reply of such a call, and arrive through the connection's inbox.
-                if let Some(new_inbox) = call_message.call.inbox {
-                    let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));
-                    inbox.enter(call_message.raw(), (self.caller.user, self.connection_id));
-                }
-                let (shared, call) = (
-                    Arc::clone(&self.shared),
-                    OwnedCall::new(&envelope, call_message),
-                );
-                let work = work::command(shared, self.caller, call, permit, self.last_received);
-                self.in_flight.push(Box::pin(work));
-            }
+            Request::Call(call_message) => self.start_call(&envelope, call_message, text.len()),
             Request::Batch(calls) => {
                 let permit = match self.shared.admission.admit(CommandClass::New, text.len()) {
                     Ok(permit) => permit,
@@ -181,6 +162,44 @@ impl Session {
                 self.in_flight.push(Box::pin(work));
             }
         }
+    }
+
+    fn start_call(&mut self, envelope: &Envelope<'_>, call_message: CallMessage<'_>, bytes: usize) {
+        let (id, call, received) = (envelope.id, call_message.call, self.last_received);
+        let read = match envelope.unread_fields.is_empty() {
+            true => DirectRead::admit(&self.shared, &self.caller, call_message),
+            false => None,
+        };
+        if let Some(result) = read.as_ref().and_then(|read| read.local(&self.shared)) {
+            let reply = work::reply(&self.shared, (id, call), result, received);
+            return self.socket.push(reply.into_wire());
+        }
+        let permit = match self.shared.admission.admit(call.class, bytes) {
+            Ok(permit) => permit,
+            Err(failure) => return self.reject(RequestKind::Call(call.number), id, failure),
+        };
+        let shared = Arc::clone(&self.shared);
+        if let Some(read) = read {
+            let id: Option<Box<str>> = id.map(Box::from);
+            return self.in_flight.push(Box::pin(async move {
+                let result = read.queued(&shared).await;
+                drop(permit);
+                WorkOutcome::Reply(work::reply(
+                    &shared,
+                    (id.as_deref(), call),
+                    result,
+                    received,
+                ))
+            }));
+        }
+        // Further messages follow the reply of such a call, and arrive through the connection's inbox.
+        if let Some(new_inbox) = call.inbox {
+            let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));
+            inbox.enter(call_message.raw(), (self.caller.user, self.connection_id));
+        }
+        let request = OwnedCall::new(envelope, call_message);
+        let work = work::command(shared, self.caller, request, permit, received);
+        self.in_flight.push(Box::pin(work));
     }
 
     fn start_waiting_take(

@@ -18,7 +18,7 @@ use super::unread_fields;
 use crate::auth::Caller;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::large::LargeRequest;
-use crate::calls::{CallResult, RawRequest, Requester, Work};
+use crate::calls::{Call, CallResult, RawRequest, Requester, Work};
 use crate::effects;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
@@ -95,7 +95,8 @@ pub(crate) fn command(
     async move {
         let result = start(&shared, &caller, &call).await;
         drop(permit);
-        WorkOutcome::Reply(reply(&shared, &call, result, received))
+        let request = (call.id(), call.message().call);
+        WorkOutcome::Reply(reply(&shared, request, result, received))
     }
 }
 
@@ -106,7 +107,8 @@ pub(crate) async fn waiting_take(
     call: OwnedCall,
 ) -> WorkOutcome {
     let result = start(&shared, &caller, &call).await;
-    WorkOutcome::Reply(reply(&shared, &call, result, Instant::now()))
+    let request = (call.id(), call.message().call);
+    WorkOutcome::Reply(reply(&shared, request, result, Instant::now()))
 }
 
 /// The concurrency limit within a batch for callers without a staff role. Each running call takes a few KiB.
@@ -178,13 +180,12 @@ fn start<'a>(
 }
 
 /// Counts a finished call in the metrics, and serialises its result.
-fn reply(
+pub(super) fn reply(
     shared: &Shared,
-    request: &OwnedCall,
+    (id, call): (Option<&str>, &Call),
     result: Result<CallResult, Failure>,
     started: Instant,
 ) -> Frame {
-    let (id, call) = (request.id(), request.message().call);
     let kind = RequestKind::Call(call.number);
     let result = result.and_then(|response| {
         if response.json.len() > LONG_RESPONSE_BYTES_MAX && call.may_have_long_response() {

@@ -90,13 +90,22 @@ impl Access {
         permission: Permission,
         key: &str,
     ) -> Result<Self, Failure> {
-        if let Some(found) = cached(shared, name)
-            && let Ok(access) = Self::admit(shared, by, found, permission, key)
-        {
+        if let Some(access) = Self::from_cache(shared, by, name, permission, key) {
             return Ok(access);
         }
         // A rejection needs the current definition.
         Box::pin(Self::current(shared, by, name, permission, key)).await
+    }
+
+    /// Like [`Self::of`], if the cached definition admits the caller.
+    pub(super) fn from_cache(
+        shared: &Shared,
+        by: &Caller,
+        name: &str,
+        permission: Permission,
+        key: &str,
+    ) -> Option<Self> {
+        Self::admit(shared, by, cached(shared, name)?, permission, key).ok()
     }
 
     /// Like [`Self::of`], without the cache.
@@ -387,25 +396,25 @@ impl Access {
         ))
     }
 
-    /// A cheaper [`Self::read`] for a linearizable [`Read::Entry`].
-    pub(super) async fn read_latest(&self, shared: &Shared, id: Uuid) -> Result<Found, Failure> {
+    /// A linearizable [`Read::Entry`], if this node holds the partition's lease.
+    pub(super) fn read_local(&self, shared: &Shared, id: Uuid) -> Option<Result<Found, Failure>> {
         let partition = shared.grid.layout.partition_of(id);
-        let local = shared.grid.client.read_under_lease(partition, |state| {
+        let answer = shared.grid.client.read_under_lease(partition, |state| {
             let request = self.request(Read::Entry(id), grid::Read::Linearizable);
             Some(expect_space_answer(
                 shared.kind.units(state)?.query(&request),
             ))
-        });
-        let answer = match local.flatten() {
-            Some(answer) => answer,
-            None => {
-                let reads = &shared.entry_reads;
-                reads
-                    .read(&shared.grid, &self.space.name, &self.caller, id)
-                    .await
-            }
-        };
-        self.finish(shared, Kind::Query, answer?)
+        })??;
+        Some(answer.and_then(|answer| self.finish(shared, Kind::Query, answer)))
+    }
+
+    /// A linearizable [`Read::Entry`] that shares its query with concurrent ones.
+    pub(super) async fn read_queued(&self, shared: &Shared, id: Uuid) -> Result<Found, Failure> {
+        let reads = &shared.entry_reads;
+        let answer = reads
+            .read(&shared.grid, &self.space.name, &self.caller, id)
+            .await?;
+        self.finish(shared, Kind::Query, answer)
     }
 
     fn request(&self, read: Read, consistency: grid::Read) -> units::Query {

@@ -24,7 +24,7 @@ use crate::protocol::code::ErrorCode;
 use crate::quotas::Quota;
 use crate::shared::Shared;
 
-const READ: &str = "space_read";
+pub(super) const READ: &str = "space_read";
 /// The default length of a lease.
 pub(super) const LEASE_MS: u64 = 30_000;
 pub(super) const REQUEST_BYTES_MAX: usize = 192 << 10;
@@ -201,8 +201,15 @@ pub(crate) async fn read_entry(
                 .await?
                 .0
         }
-        _ => access.read_latest(shared, id).await?,
+        _ => match access.read_local(shared, id) {
+            Some(found) => found?,
+            None => access.read_queued(shared, id).await?,
+        },
     };
+    entry_of(found)
+}
+
+pub(super) fn entry_of(found: Found) -> Result<Option<SpaceEntry>, Failure> {
     match found {
         Found::Entry(entry) => Ok(entry.map(SpaceEntry::from)),
         _ => Err(Failure::unexpected("an entry was expected")),

@@ -5,6 +5,7 @@
 mod access;
 pub mod batch;
 mod calls;
+pub(crate) mod direct_read;
 pub(crate) mod errors;
 pub(crate) mod query;
 mod quota;
