@@ -226,7 +226,7 @@ impl Session {
                     Err(cause) => return Poll::Ready(cause),
                 }
             }
-            let mut has_reply = self.socket.waiting() > 0 && self.socket.blocked_since.is_none();
+            let mut has_reply = false;
             while let Some(done) = self.in_flight.take_done(cx) {
                 progressed = true;
                 has_reply = true;
