@@ -32,6 +32,7 @@ use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
 use crate::quotas::has_staff_role;
 use crate::shared::Shared;
+use crate::spaces::direct_read::DirectRead;
 use crate::spaces::limit_batch_reads;
 use crate::spaces::watch::Watch;
 use crate::topics::{InitialMessages, ResumeRequest, Subscriber};
@@ -150,7 +151,18 @@ async fn run_batched_call<'a>(
 ) -> BatchAnswer<'a> {
     let request = request.as_ref().map_err(Bytes::clone)?;
     let (call, started) = (request.message().call, Instant::now());
-    let result = limit_batch_reads(call, start(shared, caller, request).await, read_bytes);
+    let read = match request.unread_fields.is_empty() {
+        true => DirectRead::admit(shared, caller, request.message()),
+        false => None,
+    };
+    let result = if let Some(result) = read.as_ref().and_then(|read| read.local(shared)) {
+        result
+    } else if let Some(read) = &read {
+        read.queued(shared).await
+    } else {
+        start(shared, caller, request).await
+    };
+    let result = limit_batch_reads(call, result, read_bytes);
     let kind = RequestKind::Call(call.number);
     shared.metrics.finished(kind, &result, started.elapsed());
     match result {
