@@ -14,6 +14,8 @@ const SHORT_BYTES_MAX: usize = 125;
 /// AMD processors copy several times slower when the source lies a few bytes earlier in its own page.
 const LONG_OFFSET_BYTES: usize = 64;
 const LONG_BYTES_MIN: usize = 2 << 10;
+/// The pool would copy a longer frame into an allocation of its own.
+const POOLED_PAYLOAD_BYTES_MAX: usize = 508;
 
 /// A text message with its frame header.
 #[derive(Clone, Debug)]
@@ -37,6 +39,12 @@ impl Frame {
 
     /// The frame of a text that consists of these parts, in a pooled buffer. Only for a message that is sent once and dropped.
     pub(crate) fn pooled(parts: &[&[u8]]) -> Self {
+        if parts.iter().map(|part| part.len()).sum::<usize>() > POOLED_PAYLOAD_BYTES_MAX {
+            let mut wire = Vec::new();
+            let head = write(parts, &mut wire);
+            let wire = Bytes::from(wire);
+            return Self { wire, head };
+        }
         let mut head = 0;
         let Ok(wire) = grid::pooled_bytes::<Infallible>(|wire| {
             head = write(parts, wire);
