@@ -9,6 +9,8 @@ use bytes::{Bytes, BytesMut};
 const BLOCK_BYTES: usize = 4 << 10;
 /// A longer message gets its own allocation.
 const POOLED_BYTES_MAX: usize = 512;
+/// Up to this length, copying a message out of the scratch buffer is cheaper than growing a new buffer for it.
+const SCRATCH_BYTES: usize = 4 << 10;
 
 thread_local! {
     static SCRATCH: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
@@ -19,16 +21,19 @@ thread_local! {
 /// The bytes that `write` appends to an empty buffer. Not for data that outlives its request, because it would pin a block.
 pub fn pooled_bytes<E>(write: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> Result<Bytes, E> {
     let mut scratch = SCRATCH.take();
-    scratch.reserve(POOLED_BYTES_MAX);
+    scratch.reserve(SCRATCH_BYTES);
     write(&mut scratch)?;
     Ok(pack(scratch))
 }
 
 fn pack(mut scratch: Vec<u8>) -> Bytes {
-    if scratch.capacity() > POOLED_BYTES_MAX {
+    if scratch.capacity() > SCRATCH_BYTES {
         return scratch.into();
     }
     let packed = BLOCK.with_borrow_mut(|block| {
+        if scratch.len() > POOLED_BYTES_MAX {
+            return Bytes::copy_from_slice(&scratch);
+        }
         if block.capacity() < scratch.len() && !block.try_reclaim(BLOCK_BYTES) {
             *block = BytesMut::with_capacity(BLOCK_BYTES);
         }
@@ -53,6 +58,7 @@ mod tests {
     #[test]
     fn messages_of_every_length_keep_their_bytes_between_failed_writes() {
         let messages: Vec<_> = (0..2 * POOLED_BYTES_MAX)
+            .chain([SCRATCH_BYTES, SCRATCH_BYTES + 1, 1])
             .map(|length| vec![length as u8; length])
             .collect();
         let packed = messages.iter().map(|message| {
