@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::transport::ConnectionSocket;
 
 /// The largest frame that takes the fast path.
-pub(super) const SHORT_FRAME_BYTES_MAX: usize = 1 << 10;
+pub(super) const SHORT_FRAME_BYTES_MAX: usize = 2 << 10;
 /// One read within a long message. The library's small buffer would cost a system call for every 2 KiB.
 const READ_AHEAD_BYTES: usize = 16 << 10;
 /// The first byte of a text frame that is a whole message, without extensions (RFC 6455, section 5.2).

@@ -45,6 +45,7 @@ const WRITE_TIMEOUT_MS: u64 = 20_000;
 /// Without a staff role, a connection is not read while its long messages in flight have this many bytes. A gateway would
 /// otherwise hold 64 of the longest messages for each guest, and anybody can be a guest.
 const LONG_BYTES_IN_FLIGHT_MAX: usize = 32 << 10;
+const SHORT_MESSAGE_BYTES_MAX: usize = 1 << 10;
 
 /// The message rate limit of one connection.
 const MESSAGE_RATE_LIMIT: RateLimit = RateLimit::burst(MESSAGES_BURST_MAX, MESSAGE_REFILL_INTERVAL);
@@ -368,18 +369,13 @@ impl Session {
             self.last_received = Instant::now();
             let message = match incoming {
                 Incoming::Text(text) => {
-                    self.handle_request(text);
+                    self.handle_text(text);
                     continue;
                 }
                 Incoming::Message(message) => message,
             };
             match message {
-                Message::Text(text) => {
-                    if text.len() > SHORT_FRAME_BYTES_MAX {
-                        self.long_bytes = self.long_bytes.saturating_add(text.len());
-                    }
-                    self.handle_request(text.as_str());
-                }
+                Message::Text(text) => self.handle_text(text.as_str()),
                 Message::Binary(_) => {
                     let failure = Failure::bad_request("messages are JSON text, not binary");
                     self.reject(RequestKind::Unreadable, None, failure);
@@ -394,6 +390,13 @@ impl Session {
             }
         }
         Ok(took)
+    }
+
+    fn handle_text(&mut self, text: &str) {
+        if text.len() > SHORT_MESSAGE_BYTES_MAX {
+            self.long_bytes = self.long_bytes.saturating_add(text.len());
+        }
+        self.handle_request(text);
     }
 
     /// Counts the last received message against the connection's rate limit.
