@@ -8,7 +8,7 @@ import select
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
 from tempfile import NamedTemporaryFile
 from typing import Any
@@ -171,7 +171,14 @@ def attached(command: str | None, deployment: Deployment) -> Iterator[None]:
             say(f"the attached command ended with {process.returncode}")
 
 
-def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | None = None) -> dict[str, Any]:
+def run_sale(
+    program: str,
+    sale: Sale,
+    *,
+    is_probe: bool = False,
+    attach: str | None = None,
+    profiler: Callable[[Deployment], AbstractContextManager[object]] = nullcontext,
+) -> dict[str, Any]:
     """A probe does not wait for SQL after the load, and so has no SQL costs."""
     has_sql_costs = sale.database and not is_probe
     with (
@@ -179,6 +186,7 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
             program, is_secure=sale.secure, has_database=sale.database, nodes=sale.nodes, workers=sale.workers
         ) as grid,
         stepwise(grid, *sale.arguments()) as (steps, run),
+        profiler(grid),
     ):
         meter, records = UsageMeter(grid), []
         if sale.database:
@@ -207,6 +215,7 @@ def run_sale(program: str, sale: Sale, *, is_probe: bool = False, attach: str | 
         raise SystemExit(f"the check after the sale failed: {run['check']}")
     requests = max(1, run["figures"]["requests"])
     run |= node_costs(samples[0], samples[-1], requests)
+    run["span_s"] = (samples[0].at_s, samples[-1].at_s)
     run["memory_mb"] = [(sample.at_s - samples[0].at_s, sample.largest_node_mb) for sample in samples]
     run["peak_mb"] = max(sample.largest_node_mb for sample in samples)
     run["idempotency_records"] = records

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import re
-import shlex
 import shutil
+import subprocess
 from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 from layers import SYMBOLS, Missing, tool_says
 from page_tables import cell, table
 from scratch import scratch_directory
 
+from .deployment import Deployment
 from .sale import Sale, run_sale
 
 FREQUENCY_HZ = 499
@@ -21,8 +26,8 @@ STACK_BYTES = 32_768
 # For each stage: what has one of it, and a pattern for its thread's name or its functions. The first match counts.
 SAMPLED = {
     "log": ("node", r"\Awal-writer"),
-    "peer connections": ("peer", r"grid::transport::(tasks|reader|outbound::write_frames)"),
-    "accepting": ("listener", r"Listener>?::serve|TcpListener>?::accept"),
+    "peer connections": ("peer", r"grid::transport::(tasks|reader|wire|frame|outbound::[wW]rite)"),
+    "accepting": ("listener", r"gateway::connection::accept::Listener"),
     "apply": ("partition", r"openraft::core::sm::worker|StateMachine>?::apply"),
     "Raft": ("partition", r"openraft::core::raft_core|proposer::Proposer"),
 }
@@ -30,14 +35,26 @@ SAMPLED = {
 TOTALLED = {"pump": ("node", "pump_us"), "PostgreSQL": ("pump's connection", "database_us")}
 
 
+@contextmanager
+def recorded(recording: Path, grid: Deployment) -> Iterator[None]:
+    command = ["perf", "record", "--no-buildid", "--event=cpu-clock", f"--freq={FREQUENCY_HZ}", "--mmap-pages=16M"]
+    command += ["--clockid=CLOCK_MONOTONIC", f"--call-graph=dwarf,{STACK_BYTES}", "--proc-map-timeout=10000"]
+    # perf runs this shell once it records, which can take seconds, and stops when the shell's input is closed.
+    command += [f"--output={recording}", f"--pid={','.join(map(str, grid.nodes))}", "--", "sh", "-c", "echo; cat"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
+        if not (perf.stdout and perf.stdout.readline()):
+            raise Missing("perf does not record: see its message above")
+        yield
+
+
 def sampled_sale(program: str, sale: Sale) -> tuple[dict[str, float], dict[str, Any]]:
     """Returns the µs per request of each stage that was seen, on the node where it costs most, and the run."""
     with scratch_directory() as directory:
-        recording = str(directory / "stages.perf")
-        record = f"perf record --quiet --no-buildid --event=cpu-clock --freq={FREQUENCY_HZ} --mmap-pages=16M"
-        record += f" --call-graph=dwarf,{STACK_BYTES} --output={shlex.quote(recording)}"
-        run = run_sale(program, sale, attach=f"{record} --pid=$NODES -- sleep {sale.seconds}")
-        text = tool_says("perf", "script", "--no-inline", "--fields=comm,pid,ip,sym", f"--input={recording}")
+        recording = directory / "stages.perf"
+        run = run_sale(program, sale, profiler=partial(recorded, recording))
+        start_s, end_s = run["span_s"]
+        wanted = ["--no-inline", "--fields=comm,pid,ip,sym", f"--time={start_s:.6f},{end_s:.6f}"]
+        text = tool_says("perf", "script", *wanted, f"--input={recording}")
     if not re.search(r"^\s*ffff\w{12} ", text, re.MULTILINE):
         raise Missing("perf may not sample the kernel: sysctl kernel.perf_event_paranoid=1")
     samples = [sample.strip() for sample in text.strip().split("\n\n")]
