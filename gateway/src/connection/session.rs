@@ -206,7 +206,8 @@ impl Session {
         let is_resumed = std::mem::take(&mut self.has_yielded);
         self.outlet.register(cx.waker());
         // An empty socket wakes this task when data arrives. Polling it again before then costs as much as a message.
-        let mut has_no_input = self.in_flight.len() > 0 && self.socket.has_no_input(cx);
+        let mut has_no_input =
+            (is_resumed || self.in_flight.len() > 0) && self.socket.has_no_input(cx);
         let mut now = Instant::now();
         loop {
             let ended = self.outlet.ended();

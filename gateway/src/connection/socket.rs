@@ -141,7 +141,10 @@ impl Socket {
         cx: &mut Context<'_>,
         capacity_max: usize,
     ) -> Poll<Result<(), Error>> {
-        if self.writing.is_empty() {
+        // A write completes the stream's pending bytes by itself, but not those of the library.
+        let must_flush =
+            self.is_library_writing || self.blocked_since.is_some() || self.out.is_empty();
+        if self.writing.is_empty() && must_flush {
             ready!(self.poll_flush(cx))?;
             if self.out.is_empty() {
                 return Poll::Ready(Ok(()));

@@ -334,8 +334,14 @@ impl Outlet {
     /// Writes the task's bytes, after completing the hub's partial write.
     pub(crate) fn poll_write(&self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let stream = self.stream()?;
-        self.state.lock().task_owns_writer = true;
-        ready!(self.poll_partial_write(cx))?;
+        let has_partial_write = {
+            let mut state = self.state.lock();
+            state.task_owns_writer = true;
+            !state.unwritten.is_empty()
+        };
+        if has_partial_write {
+            ready!(self.poll_partial_write(cx))?;
+        }
         loop {
             match stream.try_write(bytes) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
