@@ -18,7 +18,7 @@ use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::support::caller::{ATTEMPT_TIMEOUT, Caller, create_space, is_transient, next_answer};
 use crate::support::link::LinkState;
-use crate::support::nodes::{NODES, Nodes};
+use crate::support::nodes::{ADMIN_TOKEN, NODES, Nodes};
 use crate::support::{Grid, TIMEOUT, person, short_or_full, wait_for};
 
 const SPACE: &str = "registers";
@@ -340,11 +340,14 @@ async fn inject(nodes: &mut Nodes, history: &History, fault: Fault, key: usize) 
         .call_each_key(nodes, &others, Request::Write { if_version: None })
         .await;
     // These reads reach a node whose state is certainly outdated, and which may believe that it still leads.
-    let reads: Vec<Call> = (0..KEYS)
-        .map(|key| history.begin(key, Request::Read))
+    let reads: Vec<Call> = (0..2 * KEYS)
+        .map(|number| history.begin(number % KEYS, Request::Read))
         .collect();
-    for read in &reads {
-        at_leader.try_send(&read.message()).await;
+    let mut messages: Vec<Value> = reads.iter().map(Call::message).collect();
+    let batched = messages.split_off(KEYS);
+    messages.push(json!({"type": "batch", "id": "all", "calls": batched}));
+    for message in &messages {
+        at_leader.try_send(message).await;
     }
     if fault == Fault::CutOff {
         history
@@ -357,18 +360,38 @@ async fn inject(nodes: &mut Nodes, history: &History, fault: Fault, key: usize) 
         Fault::Kill => nodes.run_node(leader),
         _ => nodes.set_all_links(LinkState::Open),
     }
-    for _ in &reads {
+    for _ in &messages {
         let Some(answer) = next_answer(&mut at_leader).await else {
             break;
         };
-        if !is_transient(&answer) {
+        let batched = answer["data"]["answers"].as_array();
+        let answers = batched.map_or(std::slice::from_ref(&answer), Vec::as_slice);
+        for answer in answers.iter().filter(|answer| !is_transient(answer)) {
             let read = reads.iter().find(|read| answer["id"] == read.time);
-            history.record(read.expect("a known ID"), &answer);
+            history.record(read.expect("a known ID"), answer);
         }
     }
     nodes.await_ready(leader).await;
     history.call_each_key(nodes, &[leader], Request::Read).await;
     history.await_progress().await;
+}
+
+/// Otherwise the history would not cover the reads that a gateway answers under its own node's lease.
+async fn await_direct_reads(nodes: &Nodes) {
+    let http = http_client::plain();
+    wait_for("a read takes the short path", async || {
+        for node in NODES {
+            let request = http.get(format!("{}/metrics", nodes.url(node)));
+            let response = request.bearer_auth(ADMIN_TOKEN).send().await.ok()?;
+            let text = response.text().await.ok()?;
+            let (_, count) = text.split_once("\ngateway_direct_reads_total ")?;
+            if !count.starts_with('0') {
+                return Some(());
+            }
+        }
+        None
+    })
+    .await;
 }
 
 /// A search that times out fails too. A failure leaves the checker's drawing of the key's history.
@@ -408,6 +431,7 @@ async fn a_space_is_linearizable_under_faults_and_its_stale_reads_are_not() {
         clients.push(tokio::spawn(keep_reading(Arc::clone(&history), caller)));
     }
     history.await_progress().await;
+    Box::pin(await_direct_reads(&nodes)).await;
     let faults = [
         Fault::CutOff,
         Fault::Pause,
