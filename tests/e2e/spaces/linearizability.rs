@@ -18,7 +18,7 @@ use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::support::caller::{ATTEMPT_TIMEOUT, Caller, create_space, is_transient, next_answer};
 use crate::support::link::LinkState;
-use crate::support::nodes::{ADMIN_TOKEN, NODES, Nodes};
+use crate::support::nodes::{NODES, Nodes};
 use crate::support::{Grid, TIMEOUT, person, short_or_full, wait_for};
 
 const SPACE: &str = "registers";
@@ -382,7 +382,7 @@ async fn await_direct_reads(nodes: &Nodes) {
     wait_for("a read takes the short path", async || {
         for node in NODES {
             let request = http.get(format!("{}/metrics", nodes.url(node)));
-            let response = request.bearer_auth(ADMIN_TOKEN).send().await.ok()?;
+            let response = request.send().await.ok()?;
             let text = response.text().await.ok()?;
             let (_, count) = text.split_once("\ngateway_direct_reads_total ")?;
             if !count.starts_with('0') {
