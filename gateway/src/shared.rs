@@ -12,7 +12,7 @@ use crate::admin::AdminAccess;
 use crate::admin::job_progress::JobProgressSource;
 use crate::admin::token::AdminToken;
 use crate::application::ApiApplication;
-use crate::auth::Identity;
+use crate::auth::{Caller, Identity};
 use crate::body_budget::BodyBudget;
 use crate::calls::CallTable;
 use crate::connection::{Admission, Connections, Overload, Readiness};
@@ -73,6 +73,11 @@ impl Shared {
     /// Whether the grid holds its outward effects after a restore.
     pub async fn is_held(&self) -> bool {
         self.grid.client.is_held().await
+    }
+
+    /// Lets the caller's next requests pass despite an overload. Call it only after a step whose rate is limited.
+    pub fn prioritise(&self, caller: &Caller) {
+        self.overload.prioritise(caller.address);
     }
 
     /// The application's own state.

@@ -236,7 +236,7 @@ impl Session {
         let priority = priority_of(request);
         self.shared
             .overload
-            .admit(priority, &self.shared.edge.rng)?;
+            .admit(priority, self.caller.address, &self.shared.edge.rng)?;
         let (action, call_message) = match request {
             Request::Call(call_message) => (call_message.call.action, Some(call_message)),
             Request::Subscribe { topic, .. }

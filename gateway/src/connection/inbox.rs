@@ -17,5 +17,8 @@ pub trait Inbox: Send {
 
     fn take(&self) -> Option<Bytes>;
 
+    /// Whether the caller's wait has ended since the last call. Their next requests then pass despite an overload.
+    fn take_admission(&self) -> bool;
+
     fn close(&self, connection: SubscriberKey);
 }

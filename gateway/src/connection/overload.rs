@@ -16,6 +16,7 @@ use tokio::sync::Semaphore;
 use super::arrivals::Arrivals;
 use super::run_queue::{RoundSize, RunQueue};
 use super::standing_queue::DELAY_TARGET;
+use crate::cache::Cache;
 use crate::edge::Rng;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
@@ -40,6 +41,12 @@ const HANDSHAKE_DELAY_MAX: Duration = Duration::from_secs(4);
 const QUEUED_HANDSHAKES_MAX: usize = 64;
 /// Waiting visitors may take the gateway's connection slots divided by this.
 const VISITOR_SLOTS_DIVISOR: usize = 3;
+
+/// Covers a payment page and the return from it.
+const ALLOWANCE_LIFETIME: Duration = Duration::from_secs(1_800);
+/// Enough to edit a basket and load its tickets. It bounds the load of others who share the address.
+const ALLOWANCE_REQUESTS_MAX: u32 = 64;
+const ALLOWANCES_MAX: usize = 65_536;
 
 /// The fixed-point value of a share of 100 %.
 const ALL: u64 = 1 << 24;
@@ -76,6 +83,13 @@ impl Priority {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FirstRequest;
 
+/// The requests that an address may still make despite an overload.
+#[derive(Clone, Copy, Debug)]
+struct Allowance {
+    requests: u32,
+    until: Instant,
+}
+
 #[derive(Debug)]
 pub(crate) struct Overload {
     /// Runs HTTP connections and WebSocket sessions.
@@ -84,6 +98,8 @@ pub(crate) struct Overload {
     handshakes: RunQueue,
     handshake_places: Semaphore,
     arrivals: Arrivals,
+    /// By address, because a request is rejected before its token is verified.
+    allowances: Cache<IpAddr, Allowance>,
     connected: Shedder,
     new_connections: Shedder,
     rejected_handshakes: Counter,
@@ -102,6 +118,7 @@ impl Overload {
             handshakes: RunQueue::new("handshakes", HANDSHAKES_ROUND, threads),
             handshake_places: Semaphore::new(QUEUED_HANDSHAKES_MAX * threads),
             arrivals: Arrivals::new(connections_max / VISITOR_SLOTS_DIVISOR),
+            allowances: Cache::new(ALLOWANCES_MAX),
             connected: Shedder::new("connected", CONNECTED_DELAY_MAX),
             new_connections: Shedder::new("new_connection", DELAY_TARGET),
             rejected_handshakes: shed_counter("handshake"),
@@ -122,10 +139,36 @@ impl Overload {
             .contains(&true)
     }
 
+    /// Grants the address a new [`Allowance`].
+    pub(crate) fn prioritise(&self, address: IpAddr) {
+        let allowance = Allowance {
+            requests: ALLOWANCE_REQUESTS_MAX,
+            until: Instant::now() + ALLOWANCE_LIFETIME,
+        };
+        self.allowances.insert(address, allowance);
+    }
+
+    /// Simultaneous requests on several threads may count as one.
+    fn use_allowance(&self, address: IpAddr, now: Instant) -> bool {
+        match self.allowances.get(address) {
+            Some(mut allowance) if allowance.requests > 0 && now < allowance.until => {
+                allowance.requests -= 1;
+                self.allowances.insert(address, allowance);
+                true
+            }
+            _ => false,
+        }
+    }
+
     /// # Errors
     /// `overloaded`, with a retry delay.
-    pub(super) fn admit(&self, priority: Priority, rng: &Rng) -> Result<(), Failure> {
-        if !self.shed(priority, self.connections.standing_delay()) {
+    pub(super) fn admit(
+        &self,
+        priority: Priority,
+        address: IpAddr,
+        rng: &Rng,
+    ) -> Result<(), Failure> {
+        if !self.shed(priority, address, self.connections.standing_delay()) {
             return Ok(());
         }
         let jitter_ms = rng.unique() as u64 % SHORTEST_RETRY_MS;
@@ -169,9 +212,10 @@ impl Overload {
     }
 
     /// Returns whether the request is rejected.
-    fn shed(&self, priority: Priority, delay: Duration) -> bool {
+    fn shed(&self, priority: Priority, address: IpAddr, delay: Duration) -> bool {
         match priority {
             Priority::Finishing => false,
+            _ if delay >= DELAY_TARGET && self.use_allowance(address, Instant::now()) => false,
             Priority::Connected => self.connected.shed(delay),
             Priority::NewConnection => self.new_connections.shed(delay),
         }
@@ -231,11 +275,27 @@ mod tests {
                 Priority::Connected,
                 Priority::NewConnection,
             ]
-            .map(|priority| overload.shed(priority, delay))
+            .map(|priority| overload.shed(priority, IpAddr::from([192, 0, 2, 1]), delay))
         };
         assert_eq!(rejected_at(120), [false, false, true]);
         assert_eq!(rejected_at(60_000), [false, true, true]);
         assert_eq!(rejected_at(0), [false; 3]);
+    }
+
+    #[test]
+    fn a_prioritised_address_passes_until_its_allowance_is_used_or_expires() {
+        let overload = Overload::new(1, 1_000);
+        let [buyer, visitor] = [1_u8, 2].map(|last| IpAddr::from([192, 0, 2, last]));
+        let admitted = |address: IpAddr, delay: Duration| {
+            (0..100)
+                .filter(|_| !overload.shed(Priority::NewConnection, address, delay))
+                .count()
+        };
+        overload.prioritise(buyer);
+        assert_eq!(admitted(buyer, Duration::ZERO), 100);
+        assert_eq!(admitted(visitor, DELAY_TARGET), 0);
+        assert!(!overload.use_allowance(buyer, Instant::now() + ALLOWANCE_LIFETIME));
+        assert_eq!(admitted(buyer, DELAY_TARGET), 64);
     }
 
     #[test]

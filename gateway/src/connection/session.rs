@@ -236,6 +236,9 @@ impl Session {
             }
             if let Some(inbox) = &self.inbox {
                 inbox.register(cx.waker());
+                if inbox.take_admission() {
+                    self.shared.prioritise(&self.caller);
+                }
             }
             while self.socket.blocked_since.is_none()
                 && let Some(message) = self.inbox.as_ref().and_then(|inbox| inbox.take())

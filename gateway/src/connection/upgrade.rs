@@ -46,7 +46,7 @@ pub(crate) async fn upgrade(
         true => Priority::Connected,
         false => Priority::NewConnection,
     };
-    shared.overload.admit(priority, &shared.edge.rng)?;
+    shared.overload.admit(priority, address, &shared.edge.rng)?;
     let identifying = shared
         .identity
         .authenticate_upgrade(request.headers(), query, address);

@@ -98,7 +98,9 @@ async fn check_out(context: CallContext<'_>, (): (), sent: Checkout) -> DomainRe
     if till::has_minimum_amounts(context.shared) {
         check_amount(context, &sent).await?;
     }
-    forward(context, sent.into()).await
+    let order: DomainResult<Order> = forward(context, sent.into()).await;
+    // The buyer returns from the provider with ordinary reads on new connections.
+    order.inspect(|_| context.shared.prioritise(&context.by.caller))
 }
 
 /// Rejects a checkout that leaves less to pay than the provider can charge, before it becomes a declined order.

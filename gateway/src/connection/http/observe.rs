@@ -174,7 +174,9 @@ fn admit(
     let class = call.map_or_else(|| shared.app.route_class(path), |call| call.class);
     let is_first = request.extensions().get::<FirstRequest>().is_some();
     let priority = priority_of(path, class, is_first);
-    shared.overload.admit(priority, &shared.edge.rng)?;
+    let peer = request.extensions().get::<PeerAddress>().copied();
+    let address = shared.identity.address_of(peer, request.headers());
+    shared.overload.admit(priority, address, &shared.edge.rng)?;
     let announced = request
         .headers()
         .get(header::CONTENT_LENGTH)

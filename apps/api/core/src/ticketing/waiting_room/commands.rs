@@ -266,7 +266,10 @@ pub(crate) fn check_pass(
     };
     let user = context.by.user().0;
     match pass::check(&context.shared.core().signer, pass, event_id, user, now()) {
-        Ok(()) => Ok(()),
+        Ok(()) => {
+            context.shared.prioritise(&context.by.caller);
+            Ok(())
+        }
         Err(PassError::Invalid) => refused("pass_invalid"),
         Err(PassError::Expired) => refused("pass_expired"),
     }

@@ -261,7 +261,10 @@ impl Waiter {
         self.notified = Some((state, position, Instant::now()));
         let topic = event_topic(event_id.0);
         let message = match pass_of(signer, event_id, user, place) {
-            Some(pass) => message::topic("admitted", topic, &pass, None, None),
+            Some(pass) => {
+                self.mailbox.note_admission();
+                message::topic("admitted", topic, &pass, None, None)
+            }
             None => {
                 let data = PositionData { state, position };
                 message::topic("queue_position", topic, &data, None, None)
@@ -385,6 +388,7 @@ mod tests {
         let served = marker(10);
         lobby.notify(EVENT, &served, now + Duration::from_secs(61));
         assert_eq!(read(&mailbox), None, "the partition is asked first");
+        assert!(!mailbox.take_admission());
         assert_eq!(query_room(&served, now), [ANNA]);
         let mut place = waiting(9, 0);
         place.ahead = None;
@@ -394,6 +398,7 @@ mod tests {
         let answer = [(ANNA, Some(place.clone()))];
         lobby.update_places(EVENT, &signer, &served.room, answer.into_iter());
         let notified = read(&mailbox).expect("a pass");
+        assert!(mailbox.take_admission() && !mailbox.take_admission());
         assert_eq!(notified["type"], "admitted");
         assert!(notified["data"]["pass"].is_string());
         assert!(query_room(&served, now).is_empty());

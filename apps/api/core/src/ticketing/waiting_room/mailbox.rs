@@ -1,6 +1,7 @@
 //! The pending messages of one connection: only the latest of each room.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Waker;
 
 use app_rules::EventId;
@@ -13,6 +14,7 @@ use parking_lot::Mutex;
 pub(super) struct Mailbox {
     /// By event. A connection waits for only a few.
     latest: Mutex<BTreeMap<EventId, Bytes>>,
+    was_admitted: AtomicBool,
     waker: AtomicWaker,
 }
 
@@ -21,6 +23,15 @@ impl Mailbox {
     pub(super) fn put(&self, event_id: EventId, message: Bytes) {
         self.latest.lock().insert(event_id, message);
         self.waker.wake();
+    }
+
+    /// Call it before the pass is left, which wakes the reader.
+    pub(super) fn note_admission(&self) {
+        self.was_admitted.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn take_admission(&self) -> bool {
+        self.was_admitted.swap(false, Ordering::Relaxed)
     }
 
     pub(super) fn register(&self, waker: &Waker) {

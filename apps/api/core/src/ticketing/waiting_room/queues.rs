@@ -60,6 +60,10 @@ impl Inbox for Queues {
         self.mailbox.take()
     }
 
+    fn take_admission(&self) -> bool {
+        self.mailbox.take_admission()
+    }
+
     fn close(&self, key: WaiterKey) {
         for &event_id in &self.events {
             self.lobby.exit(event_id, key);
