@@ -74,7 +74,7 @@ pub(super) struct Session {
     pub(super) last_received: Instant,
     pinged: Instant,
     timer: Pin<Box<Sleep>>,
-    /// The timer's deadline. The timer need not be polled before then.
+    /// The timer need not be polled before this time: its deadline, once it has the task's waker.
     timer_due: Instant,
     /// When the client's token expires.
     end: Option<Instant>,
@@ -85,6 +85,14 @@ fn session_expiry(caller: &Caller, now: Instant) -> Option<Instant> {
     let end_ms = i64::try_from(caller.expires_at_s?.checked_mul(1_000)?).ok()?;
     let left_ms = end_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
     Some(now + Duration::from_millis(u64::try_from(left_ms).unwrap_or(0)))
+}
+
+/// When a session's timer first has work to do. `end` is the session's expiry.
+fn first_deadline(shared: &Shared, now: Instant, end: Option<Instant>) -> Instant {
+    let settings = &shared.settings;
+    let wait_ms = settings.ping_interval_ms.min(settings.idle_timeout_ms);
+    let due = now + Duration::from_millis(wait_ms.min(WRITE_TIMEOUT_MS));
+    end.map_or(due, |end| due.min(end))
 }
 
 /// Creates the connection's outlet and socket. The hub may also write to a plain socket, but not to a TLS stream, whose writes
@@ -139,8 +147,9 @@ pub(super) async fn run(
     }
     shared.metrics.connections.increment(1.0);
     let now = Instant::now();
+    let end = session_expiry(&caller, now);
     let mut session = Session {
-        timer: Box::pin(tokio::time::sleep_until(now)),
+        timer: Box::pin(tokio::time::sleep_until(first_deadline(&shared, now, end))),
         timer_due: now,
         socket,
         caller,
@@ -157,7 +166,7 @@ pub(super) async fn run(
         opened: now,
         last_received: now,
         pinged: now,
-        end: session_expiry(&caller, now),
+        end,
         shared,
     };
     let cause = poll_fn(|cx| session.poll_run(cx)).await;
@@ -317,6 +326,7 @@ impl Session {
             let next = self.end.map_or(next, |end| next.min(end));
             self.wake_at(next);
         }
+        self.timer_due = self.timer.deadline();
         Poll::Pending
     }
 
