@@ -454,7 +454,7 @@ async function hold(space, take) {
 /** @param {RenewingLease} job @param {(job: HeldLease) => unknown} handler @param {Required<WorkOptions>["onError"]} onError */
 async function runJob(job, handler, onError) {
   try {
-    await handler(job);
+    checkHasRun(await handler(job));
     if (!job._isFinished) {
       await job.ack();
     }
@@ -464,6 +464,13 @@ async function runJob(job, handler, onError) {
       await job.release({ delayMs }).catch((failure) => onError(failure, job.key));
     }
     onError(error, job.key);
+  }
+}
+
+/** A generator function returns before its body runs, so the lease would end with the work undone. @param {unknown} result */
+function checkHasRun(result) {
+  if (Object.prototype.toString.call(result).endsWith("Generator]")) {
+    throw errorOf("bad_request", "the function returned a generator, which has not run: remove its `yield`");
   }
 }
 
@@ -585,6 +592,7 @@ export class Space {
     const report = (/** @type {Error} */ error) => this._client._emit("error", error);
     try {
       const result = await action(lock);
+      checkHasRun(result);
       if (!lock._isFinished) {
         await lock.release().catch((error) => (error.code === "lease_lost" ? Promise.reject(error) : report(error)));
       }

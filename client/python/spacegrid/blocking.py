@@ -179,7 +179,10 @@ class Space(Generic[T]):
                 if job := self._runner.run(take, undo=self._abandon):
                     settle = self._runner.call(job._settle)
                     try:
-                        if inspect.isawaitable(handler(Lease(self._runner, job))):
+                        result = handler(Lease(self._runner, job))
+                        if inspect.isgenerator(result) or inspect.isasyncgen(result):
+                            raise TypeError("the handler returned a generator, which has not run: remove its `yield`")
+                        if inspect.isawaitable(result):
                             raise TypeError("an async handler needs spacegrid.Client, not the blocking client")
                     except BaseException as error:
                         settle(error)

@@ -240,6 +240,20 @@ class Spaces(Relayed):
             space.work(lambda _: stop.set(), prefix="child", stop=stop)
             self.assertIsNone(space.read("child"))
 
+    def test_a_handler_that_returns_a_generator_keeps_its_job(self) -> None:
+        self.create("lazy")
+        with blocking.Client(TLS_URL, token=TOKEN, ca=CA) as grid:
+            space, stop = grid.space("lazy"), threading.Event()
+
+            def handle(_: object) -> object:
+                stop.set()
+                return (step for step in range(2))
+
+            space.write("job", {})
+            with self.assertLogs("spacegrid", logging.ERROR):
+                space.work(handle, stop=stop)
+            self.assertIsNotNone(space.read("job"))
+
     async def test_entries_batches_and_pages(self) -> None:
         space = self.create("things", "--index=n", "--ttl=1h")
         for value in [None, 2**100, Decimal("0.1234567890123456789012"), {"é": [1]}]:

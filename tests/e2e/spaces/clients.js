@@ -103,6 +103,13 @@ await space.work(async (held) => {
   stop.abort();
 }, { prefix: "video", signal: stop.signal, onError: assert.ifError });
 assert.equal(await space.read("video"), null);
+
+await space.write("lazy", {});
+const failed = new AbortController();
+await space.work(async function* () { yield; }, { prefix: "lazy", signal: failed.signal, onError: () => failed.abort() });
+assert.notEqual(await space.read("lazy"), null);
+await space.delete("lazy");
+await assert.rejects(space.lock("lock", function* () { yield; }), { code: "bad_request" });
 assert.equal((await grid.whoami()).user, "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69");
 
 const unfinished = space.take({ key: "never", waitMs: Infinity });
