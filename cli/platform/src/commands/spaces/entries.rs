@@ -100,7 +100,7 @@ pub(super) struct Entry {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) expires_at: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    leased_until: Option<String>,
+    pub(super) leased_until: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     deliveries: Option<u64>,
 }
