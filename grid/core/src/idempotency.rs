@@ -5,9 +5,9 @@
 //! Eviction depends only on the entry's time and these totals, so every replica evicts the same record at the
 //! same entry. After that, a retry with the same key is a new command.
 //!
-//! Every command leaves a record, so records are most of a busy partition's growth. A chunk stores its replies in one contiguous
-//! buffer, and the index stores only a record's number and half of its key's hash. A command with a reply of 40 bytes costs about
-//! 100 bytes. Large replies are stored separately, in `large_replies`.
+//! Every command leaves a record, so records are most of a busy partition's growth. A chunk packs its replies and
+//! its times, and the index stores only a record's number. A record costs about 37 bytes plus its reply;
+//! 24 of them are its key and fingerprint. Large replies are stored separately, in `large_replies`.
 //!
 //! Invariant: all chunks but the newest are full. A record's number, counted from the first record ever, therefore determines its
 //! chunk and its offset in that chunk.
@@ -24,12 +24,14 @@ use serde_bytes::{ByteBuf, Bytes};
 
 pub use crate::large_replies::LARGE_REPLIES_BYTES_MAX;
 use crate::large_replies::{LargeReplies, LargeReply};
+use crate::packed_bytes::PackedBytes;
+use crate::packed_times::PackedTimes;
 use crate::time::Timestamp;
 
 /// How long a record is kept: ten minutes, unless [`RECORDS_MAX`] or [`REPLIES_BYTES_MAX`] evicts it earlier.
 pub const LIFETIME_MS: u64 = 600_000;
 
-/// The maximum number of records per partition, about 55 MB. At 10,000 commands per second on one partition,
+/// The maximum number of records per partition, about 20 MB plus their replies. At 10,000 commands per second on one partition,
 /// the oldest record is 52 s old.
 pub const RECORDS_MAX: usize = 1 << 19;
 
@@ -40,6 +42,9 @@ pub const REPLIES_BYTES_MAX: usize = 128 << 20;
 pub const SMALL_REPLY_BYTES_MAX: usize = 1 << 10;
 
 const CHUNK_RECORDS: usize = 1024;
+
+/// A record's usual share of its chunk's times, and of index tables that are five eighths full.
+const TIME_AND_INDEX_BYTES: usize = 1 + 8;
 
 /// The index is split into 2^8 tables that grow independently. Resizing one table of half a million entries
 /// would stall the partition for 100 ms.
@@ -105,15 +110,19 @@ impl IdempotencyKey {
     }
 }
 
-/// The record of one command. Its reply is in the chunk's buffer.
+/// The record of one command. Its time and reply are in the chunk. Byte arrays avoid padding.
 #[derive(Clone, Copy, Debug)]
 struct Record {
-    /// The key in two halves, because the alignment of a `u128` would add padding.
-    key: [u64; 2],
-    fingerprint: u64,
-    at: Timestamp,
-    /// The offset in the chunk's buffer at which the reply ends. It starts at the end of the previous reply.
+    key: [u8; 16],
+    fingerprint: [u8; 8],
+    /// The offset in the chunk's replies at which the reply ends. It starts at the end of the previous reply.
     reply_end: u32,
+}
+
+impl Record {
+    const fn key(&self) -> IdempotencyKey {
+        IdempotencyKey(u128::from_le_bytes(self.key))
+    }
 }
 
 /// Records in the order of arrival, at most 1,024.
@@ -122,7 +131,8 @@ struct Record {
 #[derive(Clone, Debug, Default)]
 pub struct Chunk {
     records: Vec<Record>,
-    replies: Vec<u8>,
+    times: PackedTimes,
+    replies: PackedBytes,
 }
 
 /// A record as a snapshot holds it.
@@ -140,14 +150,17 @@ impl Chunk {
     }
 
     fn push(&mut self, key: IdempotencyKey, fingerprint: u64, at: Timestamp, reply: &[u8]) {
-        self.replies.extend_from_slice(reply);
+        self.replies.push(reply);
+        self.times.push(at);
         self.records.push(Record {
-            key: split_key(key),
-            fingerprint,
-            at,
+            key: key.0.to_le_bytes(),
+            fingerprint: fingerprint.to_le_bytes(),
             reply_end: self.replies.len() as u32,
         });
         if self.is_full() {
+            // A chunk that was copied for a snapshot has grown by doubling.
+            self.records.shrink_to_fit();
+            self.times.shrink_to_fit();
             self.replies.shrink_to_fit();
         }
     }
@@ -157,20 +170,26 @@ impl Chunk {
             Some(before) => self.records[before].reply_end,
             None => 0,
         };
-        &self.replies[start as usize..self.records[offset].reply_end as usize]
+        self.replies
+            .get(start as usize..self.records[offset].reply_end as usize)
+    }
+
+    fn stored_records(&self) -> impl Iterator<Item = StoredRecord<&Bytes>> {
+        let timed = self.records.iter().zip(self.times.iter()).enumerate();
+        timed.map(|(offset, (record, at))| StoredRecord {
+            key: record.key(),
+            fingerprint: u64::from_le_bytes(record.fingerprint),
+            at,
+            reply: Bytes::new(self.reply(offset)),
+        })
     }
 }
 
 impl Serialize for Chunk {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.records.len()))?;
-        for (offset, record) in self.records.iter().enumerate() {
-            list.serialize_element(&StoredRecord {
-                key: join_key(record.key),
-                fingerprint: record.fingerprint,
-                at: record.at,
-                reply: Bytes::new(self.reply(offset)),
-            })?;
+        for record in self.stored_records() {
+            list.serialize_element(&record)?;
         }
         list.end()
     }
@@ -205,26 +224,10 @@ impl<'de> Visitor<'de> for ChunkVisitor {
     }
 }
 
-fn split_key(key: IdempotencyKey) -> [u64; 2] {
-    [(key.0 >> 64) as u64, key.0 as u64]
-}
-
-fn join_key([high, low]: [u64; 2]) -> IdempotencyKey {
-    IdempotencyKey(u128::from(high) << 64 | u128::from(low))
-}
-
-/// An eight-byte reference to a record.
-#[derive(Clone, Copy, Debug)]
-struct RecordRef {
-    /// Half of the key's hash, so that resizing a table does not have to read the records.
-    hash: u32,
-    /// The low 32 bits of the record's number. That is enough, because far fewer records are kept at a time.
-    number: u32,
-}
-
 /// Hashes a key cheaply: keys are already hashes, except in tests.
-fn hash_of([high, low]: [u64; 2]) -> u32 {
-    ((high ^ low.rotate_left(32)).wrapping_mul(SPREADING_FACTOR) >> 32) as u32
+fn hash_of(key: IdempotencyKey) -> u32 {
+    let folded = (key.0 >> 64) as u64 ^ (key.0 as u64).rotate_left(32);
+    (folded.wrapping_mul(SPREADING_FACTOR) >> 32) as u32
 }
 
 /// Selects a table by the hash's highest bits, because the tables use the lower ones.
@@ -255,7 +258,8 @@ pub use KeyLookup as Seen;
 #[derive(Debug)]
 pub struct IdempotencyRecords {
     chunks: VecDeque<Arc<Chunk>>,
-    tables: Vec<HashTable<RecordRef>>,
+    /// The low 32 bits of each record's number. That is enough, because far fewer records are kept at a time.
+    tables: Vec<HashTable<u32>>,
     /// The number of the oldest record kept.
     first_number: u64,
     len: usize,
@@ -283,28 +287,38 @@ fn resolve(first_number: u64, number: u32) -> (usize, usize) {
     (offset / CHUNK_RECORDS, offset % CHUNK_RECORDS)
 }
 
+fn key_of(chunks: &VecDeque<Arc<Chunk>>, first_number: u64, number: u32) -> IdempotencyKey {
+    let (chunk, offset) = resolve(first_number, number);
+    chunks[chunk].records[offset].key()
+}
+
+/// Rebuilds a table with room for `capacity` records. Each key misses the processor's cache; in a loop of their own, the misses overlap.
+fn resize(table: &mut HashTable<u32>, capacity: usize, key: impl Fn(u32) -> IdempotencyKey) {
+    let hash = |number: &u32| spread(hash_of(key(*number)));
+    let hashes: Vec<u64> = table.iter().map(hash).collect();
+    let mut resized = HashTable::with_capacity(capacity);
+    for (number, known) in table.iter().zip(hashes) {
+        resized.insert_unique(known, *number, hash);
+    }
+    *table = resized;
+}
+
 impl IdempotencyRecords {
     /// Looks up a command's key, and compares `fingerprint` with that of the stored record.
     #[must_use]
     pub fn look_up(&self, key: IdempotencyKey, fingerprint: u64) -> KeyLookup<'_> {
-        let key = split_key(key);
         let hash = hash_of(key);
-        let has_key = |entry: &RecordRef| {
-            let (chunk, offset) = resolve(self.first_number, entry.number);
-            self.chunks[chunk].records[offset].key == key
-        };
-        let Some(found) = self.tables[table_of(hash)]
-            .find(spread(hash), |entry| entry.hash == hash && has_key(entry))
-        else {
+        let has_key = |number: &u32| key_of(&self.chunks, self.first_number, *number) == key;
+        let Some(&number) = self.tables[table_of(hash)].find(spread(hash), has_key) else {
             return KeyLookup::Never;
         };
-        let (chunk, offset) = resolve(self.first_number, found.number);
+        let (chunk, offset) = resolve(self.first_number, number);
         let chunk = &self.chunks[chunk];
-        if chunk.records[offset].fingerprint != fingerprint {
+        if chunk.records[offset].fingerprint != fingerprint.to_le_bytes() {
             return KeyLookup::Conflict;
         }
         match chunk.reply(offset) {
-            [] => KeyLookup::Before(self.large.get(join_key(key)).unwrap_or_default()),
+            [] => KeyLookup::Before(self.large.get(key).unwrap_or_default()),
             reply => KeyLookup::Before(reply),
         }
     }
@@ -336,26 +350,31 @@ impl IdempotencyRecords {
 
     fn append(&mut self, key: IdempotencyKey, fingerprint: u64, at: Timestamp, reply: &[u8]) {
         if self.chunks.back().is_none_or(|chunk| chunk.is_full()) {
-            // Consecutive chunks usually have replies of similar size.
-            let reply_bytes = self.chunks.back().map_or(0, |chunk| chunk.replies.len());
             self.chunks.push_back(Arc::new(Chunk {
                 records: Vec::with_capacity(CHUNK_RECORDS),
-                replies: Vec::with_capacity(reply_bytes.min(CHUNK_RECORDS * SMALL_REPLY_BYTES_MAX)),
+                ..Chunk::default()
             }));
         }
-        self.add_to_index(split_key(key));
+        self.add_to_index(key);
         self.reply_bytes += reply.len();
         if let Some(chunk) = self.chunks.back_mut() {
             Arc::make_mut(chunk).push(key, fingerprint, at, reply);
         }
     }
 
-    /// Adds the next record to the index.
-    fn add_to_index(&mut self, key: [u64; 2]) {
+    /// Adds the next record to the index. All earlier records must be in `chunks`.
+    fn add_to_index(&mut self, key: IdempotencyKey) {
         let hash = hash_of(key);
         let number = self.first_number.wrapping_add(self.len as u64) as u32;
-        let entry = RecordRef { hash, number };
-        self.tables[table_of(hash)].insert_unique(spread(hash), entry, |entry| spread(entry.hash));
+        let key_at = |number| key_of(&self.chunks, self.first_number, number);
+        let table = &mut self.tables[table_of(hash)];
+        if table.len() == table.capacity() {
+            // A table that is full of deleted entries need not grow.
+            resize(table, table.len() + table.len() / 4 + 1, key_at);
+        }
+        table.insert_unique(spread(hash), number, |other| {
+            spread(hash_of(key_at(*other)))
+        });
         self.len += 1;
     }
 
@@ -373,16 +392,17 @@ impl IdempotencyRecords {
                 return;
             }
             for (offset, record) in chunk.records.iter().enumerate() {
-                let hash = hash_of(record.key);
+                let hash = hash_of(record.key());
                 let number = self.first_number.wrapping_add(offset as u64) as u32;
                 let table = &mut self.tables[table_of(hash)];
-                if let Ok(found) = table.find_entry(spread(hash), |entry| entry.number == number) {
+                if let Ok(found) = table.find_entry(spread(hash), |other| *other == number) {
                     found.remove();
                 }
-                self.large.expire(join_key(record.key));
+                self.large.expire(record.key());
                 // Release the capacity that a burst of commands left behind.
                 if table.len() < table.capacity() / 4 {
-                    table.shrink_to_fit(|entry| spread(entry.hash));
+                    let key_at = |number| key_of(&self.chunks, self.first_number, number);
+                    resize(table, table.len(), key_at);
                 }
             }
             self.len -= chunk.records.len();
@@ -395,7 +415,7 @@ impl IdempotencyRecords {
     /// The earliest time at which [`Self::expire`] evicts records because of their age.
     pub(crate) fn next_expiry(&self) -> Option<Timestamp> {
         let oldest = self.chunks.front().filter(|chunk| chunk.is_full())?;
-        Some(oldest.records.last()?.at + (LIFETIME_MS + 1))
+        Some(oldest.times.last() + (LIFETIME_MS + 1))
     }
 
     /// The number of records.
@@ -413,7 +433,7 @@ impl IdempotencyRecords {
     /// The memory that the records and their replies take, in bytes.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        let record_bytes = size_of::<Record>() + size_of::<RecordRef>();
+        let record_bytes = size_of::<Record>() + TIME_AND_INDEX_BYTES;
         self.len * record_bytes + self.reply_bytes + self.large.bytes()
     }
 
@@ -435,19 +455,17 @@ impl IdempotencyRecords {
 
     /// Adds the records of a chunk from a snapshot. Call it in the snapshot's order.
     pub fn restore_chunk(&mut self, chunk: Chunk) {
-        if self.chunks.back().is_none_or(|newest| newest.is_full()) {
-            for record in &chunk.records {
-                self.add_to_index(record.key);
-            }
+        if !chunk.records.is_empty() && self.chunks.back().is_none_or(|newest| newest.is_full()) {
+            let chunk = Arc::new(chunk);
+            self.chunks.push_back(Arc::clone(&chunk));
             self.reply_bytes += chunk.replies.len();
-            if !chunk.records.is_empty() {
-                self.chunks.push_back(Arc::new(chunk));
+            for record in &chunk.records {
+                self.add_to_index(record.key());
             }
             return;
         }
-        for (offset, record) in chunk.records.iter().enumerate() {
-            let key = join_key(record.key);
-            self.append(key, record.fingerprint, record.at, chunk.reply(offset));
+        for record in chunk.stored_records() {
+            self.append(record.key, record.fingerprint, record.at, record.reply);
         }
     }
 }
@@ -507,39 +525,63 @@ mod tests {
         assert_eq!(indexed, records.len());
     }
 
+    /// The model's tuples also pin the released encoding of a chunk.
     #[test]
-    fn a_decoded_chunk_has_every_reply() {
-        let mut records = IdempotencyRecords::default();
-        for number in 0..CHUNK_RECORDS + 10 {
-            let reply = vec![number as u8; number % 70];
-            records.remember(key(number), number as u64, Timestamp::ZERO, &reply);
-        }
-        let mut copy = IdempotencyRecords::default();
-        for chunk in records.view() {
-            let bytes = crate::codec::encode(&*chunk).unwrap();
-            copy.restore_chunk(crate::codec::decode(&bytes).unwrap());
-        }
-        for number in 0..CHUNK_RECORDS + 10 {
-            let reply = vec![number as u8; number % 70];
-            let seen = copy.look_up(key(number), number as u64);
-            assert!(matches!(seen, KeyLookup::Before(bytes) if bytes == reply));
-        }
-    }
-
-    #[test]
-    fn a_restored_copy_expires_records_at_the_same_entry() {
-        let mut records = IdempotencyRecords::default();
-        for number in 0..3000 {
-            records.remember(key(number), 0, Timestamp::from_millis(number as u64), b"r");
-        }
-        let mut copy = IdempotencyRecords::default();
-        for chunk in records.view() {
-            copy.restore_chunk(Chunk::clone(&chunk));
-        }
-        for millis in [LIFETIME_MS + 1000, LIFETIME_MS + 1500, LIFETIME_MS + 5000] {
-            records.expire(Timestamp::from_millis(millis));
-            copy.expire(Timestamp::from_millis(millis));
-            assert_eq!(records.len(), copy.len());
+    fn records_behave_and_encode_like_a_plain_list() {
+        const REPLY_BYTES_MAX: usize = 130_000;
+        let mut records = IdempotencyRecords {
+            first_number: u64::from(u32::MAX) - 2_000,
+            ..IdempotencyRecords::default()
+        };
+        let mut model: Vec<(IdempotencyKey, u64, Timestamp, Vec<u8>)> = Vec::new();
+        let (mut now, mut view, mut bytes) = (Timestamp::ZERO, Vec::new(), 0);
+        for step in 1..=30_000_u64 {
+            let random = xxhash_rust::xxh3::xxh3_64(&step.to_le_bytes());
+            // Bursts reach the limit of bytes, and slow phases that of age.
+            now = now + random % [2, 900][(step / 8_000 % 2) as usize];
+            let key = IdempotencyKey(xxhash_rust::xxh3::xxh3_128(
+                &((random >> 16) % 12_000).to_le_bytes(),
+            ));
+            let (fingerprint, reply) = (
+                u64::MAX - (random >> 63),
+                vec![step as u8; (step % 70) as usize],
+            );
+            match (
+                records.look_up(key, fingerprint),
+                model.iter().find(|record| record.0 == key),
+            ) {
+                (KeyLookup::Never, None) => {
+                    records.remember(key, fingerprint, now, &reply);
+                    bytes += reply.len();
+                    model.push((key, fingerprint, now, reply));
+                }
+                (KeyLookup::Before(first), Some(record)) => {
+                    assert_eq!((fingerprint, first), (record.1, &record.3[..]))
+                }
+                (KeyLookup::Conflict, Some(record)) => assert_ne!(fingerprint, record.1),
+                other => panic!("step {step}: {other:?}"),
+            }
+            records.expire_within(now, REPLY_BYTES_MAX);
+            while let Some(last) = model.get(CHUNK_RECORDS - 1)
+                && (now > last.2 + LIFETIME_MS || bytes > REPLY_BYTES_MAX)
+            {
+                bytes -= model
+                    .drain(..CHUNK_RECORDS)
+                    .map(|record| record.3.len())
+                    .sum::<usize>();
+            }
+            assert_eq!(records.len(), model.len());
+            if step.is_multiple_of(700) {
+                view = records.view();
+            }
+            if step.is_multiple_of(7_000) {
+                records = IdempotencyRecords::default();
+                for (chunk, plain) in view.iter().zip(model.chunks(CHUNK_RECORDS)) {
+                    let bytes = crate::codec::encode(&**chunk).unwrap();
+                    assert_eq!(bytes, crate::codec::encode(&plain).unwrap());
+                    records.restore_chunk(crate::codec::decode(&bytes).unwrap());
+                }
+            }
         }
     }
 

@@ -29,6 +29,8 @@ pub mod erased;
 pub mod idempotency;
 pub mod key;
 mod large_replies;
+mod packed_bytes;
+mod packed_times;
 pub mod partition;
 #[cfg(feature = "planted-bugs")]
 pub mod planted;
