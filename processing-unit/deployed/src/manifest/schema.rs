@@ -1,5 +1,7 @@
 //! Reads the types of fields from a JSON Schema, for indexes and SQL views.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use crate::json::Json;
@@ -89,26 +91,7 @@ impl FieldType {
 
     /// `None` if the schema is too complex, or leaves the field open.
     fn find(root: &Value, path: &str) -> Option<Self> {
-        let mut schemas = subschemas(root, root)?;
-        for name in path.split('.') {
-            let mut fields = Vec::new();
-            for schema in schemas {
-                let (known, others) = (&schema["properties"], schema.get("additionalProperties"));
-                let may_be_object = type_names(schema).next().is_none()
-                    || type_names(schema).any(|name| name == "object");
-                let is_open =
-                    may_be_object && known.is_null() && parts(root, schema).next().is_none();
-                match known
-                    .get(name)
-                    .or(others.filter(|others| **others != false))
-                {
-                    Some(field) => fields.extend(subschemas(root, field)?),
-                    None if is_open => return None,
-                    None => {}
-                }
-            }
-            schemas = (fields.len() <= SUBSCHEMAS_MAX).then_some(fields)?;
-        }
+        let schemas = field_schemas(root, path)?;
         if schemas.is_empty() {
             return Some(Self::Missing);
         }
@@ -167,6 +150,38 @@ impl FieldType {
         fits.then_some(())
             .ok_or_else(|| format!("is not {expected}"))
     }
+}
+
+/// The subschemas of the field at a dotted path. `None` as for [`FieldType::find`].
+fn field_schemas<'a>(root: &'a Value, path: &str) -> Option<Vec<&'a Value>> {
+    let mut schemas = subschemas(root, root)?;
+    for name in path.split('.') {
+        let mut fields = Vec::new();
+        for schema in schemas {
+            let (known, others) = (&schema["properties"], schema.get("additionalProperties"));
+            let may_be_object = type_names(schema).next().is_none()
+                || type_names(schema).any(|name| name == "object");
+            let is_open = may_be_object && known.is_null() && parts(root, schema).next().is_none();
+            match known
+                .get(name)
+                .or(others.filter(|others| **others != false))
+            {
+                Some(field) => fields.extend(subschemas(root, field)?),
+                None if is_open => return None,
+                None => {}
+            }
+        }
+        schemas = (fields.len() <= SUBSCHEMAS_MAX).then_some(fields)?;
+    }
+    Some(schemas)
+}
+
+/// Whether the field is a `number` or a `string`, which is all that Pydantic says of a `Decimal`.
+pub(crate) fn is_number_or_string(root: &Value, path: &str) -> bool {
+    let schemas = field_schemas(root, path).unwrap_or_default();
+    let mut names: BTreeSet<&str> = schemas.into_iter().flat_map(type_names).collect();
+    names.remove("null");
+    names == BTreeSet::from(["number", "string"])
 }
 
 fn type_names(schema: &Value) -> impl Iterator<Item = &str> {

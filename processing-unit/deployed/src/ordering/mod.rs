@@ -56,14 +56,23 @@ pub enum Order {
     Time,
     /// Likewise, and a time without an offset counts as UTC.
     TimeAssumingUtc,
+    /// As numbers if they are numeric, and otherwise as texts.
+    DecimalOrText,
 }
 
 impl Field {
     pub(crate) fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), String> {
-        scalar::encode(json, self.order, out)
+        let order = match self.order {
+            Order::DecimalOrText => Order::Decimal,
+            other => other,
+        };
+        scalar::encode(json, order, out)
             .or_else(|problem| match json.strip_suffix('"') {
                 Some(start) if self.order == Order::TimeAssumingUtc => {
                     scalar::encode(&format!("{start}Z\""), self.order, out)
+                }
+                Some(_) if self.order == Order::DecimalOrText => {
+                    scalar::encode(json, Order::Plain, out)
                 }
                 _ => Err(problem),
             })

@@ -17,6 +17,7 @@ use super::retention::Retention;
 use crate::interface::{Audience, EntityType, Item, Kind, OWNER, Role, Roles};
 use crate::json::Json;
 use crate::limits::{CALL_FUEL_MAX, INDEXES_MAX, OWN_ROLES_MAX, TTL_MS_MAX, VALUE_BYTES_MAX};
+use crate::manifest::schema::is_number_or_string;
 use crate::manifest::{EntityManifest, ItemManifest, Manifest, is_personal};
 use crate::names::check_name;
 use crate::ordering::{Field, Index, Order};
@@ -225,8 +226,8 @@ impl SpaceManifest {
         let items = entity.items.iter_mut();
         let indexes = items.filter_map(|declared| declared.item.index.as_mut());
         for field in indexes.flat_map(|index| &mut index.fields) {
-            if space.has_revised_formats && field.order == Order::Time {
-                field.order = Order::TimeAssumingUtc;
+            if space.has_revised_formats {
+                field.order = revised_order(field, &entity.state);
             }
         }
         Ok(Manifest {
@@ -236,6 +237,15 @@ impl SpaceManifest {
             roles: roles.into_iter().collect(),
             space: Some(space),
         })
+    }
+}
+
+/// The field's order under a schema from `LEVEL_LEASES` or later.
+fn revised_order(field: &Field, schema: &Value) -> Order {
+    match field.order {
+        Order::Time => Order::TimeAssumingUtc,
+        Order::Plain if is_number_or_string(schema, &field.path) => Order::DecimalOrText,
+        other => other,
     }
 }
 

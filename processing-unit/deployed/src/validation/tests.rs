@@ -275,3 +275,22 @@ fn a_time_without_an_offset_is_indexed_as_utc() {
     });
     assert_eq!(naive, aware);
 }
+
+#[test]
+fn a_pydantic_decimal_sorts_by_value_unless_its_schema_is_older() {
+    let price = json!({"anyOf": [{"type": "number"}, {"type": "string"}, {"type": "null"}]});
+    let settings = json!({"schema": {"properties": {"price": price}}, "indexes": [["price"]]});
+    let keys = |definition: Definition| {
+        let space = definition.prepare("jobs").unwrap().0.space.unwrap();
+        let (_, _, index) = space.entity.indexes().next().unwrap();
+        [json!("9.5"), json!(10), json!("10.00"), json!("NaN")].map(|price| {
+            let (row, mut key) = (json!({"price": price}).to_string(), Vec::new());
+            assert_eq!(index.encode(&row, &mut key), Ok(true));
+            key
+        })
+    };
+    let [less, number, string, text] = keys(revised(settings.clone()));
+    assert!(less < number && number == string && string < text);
+    let [less, number, string, _] = keys(definition(settings));
+    assert!(number < string && string < less);
+}
