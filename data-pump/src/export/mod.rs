@@ -54,7 +54,8 @@ static JOB: JobSpec = JobSpec::new(
     "export",
     "exports events to NATS",
     "see `grid export status`; check that the broker runs, the settings in [export], the NATS user's permissions and the stream's limits",
-).outward();
+)
+.outward();
 static LAG_JOB: JobSpec =
     JobSpec::internal("export_lag", "measures the export's lag").every(LAG_INTERVAL);
 

@@ -20,14 +20,16 @@ static WEBHOOKS: JobSpec = JobSpec::new(
     "`grid outbox list` shows the pending webhooks; correct the receiver or its URL, and delivery resumes automatically",
 )
 .grace(QUEUE_GRACE)
-.explained_by(&["receiver_away"]).outward();
+.explained_by(&["receiver_away"])
+.outward();
 
 static REQUESTS: JobSpec = JobSpec::new(
     "unit_requests",
     "sends units' requests to outside services",
     "`grid outbox list` shows the pending requests; correct the service, its URL or its section in [services], and they resume automatically",
 )
-.grace(Duration::from_secs(60)).outward();
+.grace(Duration::from_secs(60))
+.outward();
 
 #[derive(Debug)]
 pub(super) struct QueueHealth(Vec<(QueueSpec, Job)>);

@@ -45,7 +45,8 @@ static PAYMENTS: JobSpec = JobSpec::new(
      which resume automatically",
 )
 .grace(QUEUE_GRACE)
-.explained_by(&["provider_away"]).outward();
+.explained_by(&["provider_away"])
+.outward();
 static NOTIFICATIONS: JobSpec = JobSpec::new(
     "notifications",
     "sends emails and pushes",
@@ -53,7 +54,8 @@ static NOTIFICATIONS: JobSpec = JobSpec::new(
      pending jobs, which resume automatically",
 )
 .grace(QUEUE_GRACE)
-.explained_by(&["mail_server_away"]).outward();
+.explained_by(&["mail_server_away"])
+.outward();
 /// A failed probe prolongs its service's outage, which has its own finding.
 static PROBES: JobSpec = JobSpec::internal(
     "service_probes",

@@ -34,7 +34,8 @@ static JOB: JobSpec = JobSpec::new(
     "check that the store in backup.destination is reachable, has space and accepts the credentials; `grid backup list --config FILE` tries it. \
      The job retries by itself, and keeps the earlier backups",
 )
-.timeout(Duration::from_secs(3_600)).outward();
+.timeout(Duration::from_secs(3_600))
+.outward();
 
 /// How often a node reads the others' statuses.
 const TICK: Duration = Duration::from_secs(5);
