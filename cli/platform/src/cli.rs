@@ -16,7 +16,7 @@ use crate::commands::sql::{replay, report};
 use crate::commands::storage::{backup, snapshot};
 use crate::commands::tools::{call, completions, load, manual};
 use crate::commands::{audit, export, pump, scale, spaces, units, up};
-use crate::recovery::restore::RestoreArgs;
+use crate::recovery::restore_args::RestoreArgs;
 
 /// Run and operate Spacegrid, a replicated in-memory data grid.
 #[derive(Debug, Parser)]

@@ -6,7 +6,8 @@ use cli_shared::output::{table, with_commas};
 
 use crate::application::Build;
 use crate::recovery::outbox_hold::notice;
-use crate::recovery::restore::{RestoreArgs, RestoredGrid, restore};
+use crate::recovery::restore::{RestoredGrid, restore};
+use crate::recovery::restore_args::RestoreArgs;
 use crate::recovery::restore_backup::BackupReport;
 
 pub(crate) async fn run(
