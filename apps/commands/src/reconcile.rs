@@ -16,6 +16,8 @@ use uuid::Uuid;
 
 const ROUTE: &str = "/admin/v1/reconciliation";
 const NOT_RESTORED: &str = "nothing to reconcile: this grid was not restored, or is a staging copy";
+const RULES: &str = "A closed record is final. `wallet` books only a top-up of an existing wallet, or a payout that the balance \
+     covers. An entity without a wallet may be a lost event or sale: use `new_wallet` only if the provider shows a top-up";
 
 /// `grid reconcile`
 #[derive(Debug, Subcommand)]
@@ -40,8 +42,8 @@ pub(crate) enum ReconcileCommand {
         /// IDs from `grid reconcile list`
         #[arg(required = true)]
         ids: Vec<Uuid>,
-        /// Compare them again, book them in the wallet of the user `entity`, or close them without a booking
-        #[arg(long = "as", value_parser = ["retry", "wallet", "dismissed"])]
+        /// Compare them again, book them in the existing or the first wallet of the user `entity`, or close them without a booking
+        #[arg(long = "as", value_parser = ["retry", "wallet", "new_wallet", "dismissed"])]
         resolution: String,
     },
 }
@@ -81,7 +83,9 @@ pub(crate) async fn run(context: &Context, command: ReconcileCommand) -> anyhow:
                 .filter(|item| !took_effect(&resolution, item.state))
                 .count();
             if ignored > 0 {
-                context.output.print(&format!("--as {resolution} did not apply to {ignored} of these records. A closed record is final, and `wallet` books only a user's top-up, or a payout that the balance covers"))?;
+                context.output.print(&format!(
+                    "--as {resolution} did not apply to {ignored} of these records. {RULES}"
+                ))?;
                 return Err(Failure::Reported.into());
             }
             return Ok(());
@@ -110,7 +114,7 @@ pub(crate) async fn run(context: &Context, command: ReconcileCommand) -> anyhow:
 /// A retry only compares again, so any state is a valid result of it.
 fn took_effect(resolution: &str, state: ItemState) -> bool {
     match resolution {
-        "wallet" => matches!(state, ItemState::Booked | ItemState::Known),
+        "wallet" | "new_wallet" => matches!(state, ItemState::Booked | ItemState::Known),
         "dismissed" => state == ItemState::Dismissed,
         _ => true,
     }

@@ -165,6 +165,8 @@ pub enum Resolution {
     Wallet,
     /// An operator has settled it by other means.
     Dismissed,
+    /// Like `Wallet`, and the operator has checked that `entity` is a user, although it has no wallet.
+    NewWallet,
 }
 
 /// A refund or payout that is about to be sent.

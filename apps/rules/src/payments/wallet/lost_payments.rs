@@ -35,14 +35,16 @@ impl WalletSpace {
         if entries.any(|entry| entry.movement_id == payment_id) {
             return Some(ItemState::Known);
         }
-        let (money, is_stated) = (record.money?, resolution == Resolution::Wallet);
+        let money = record.money?;
+        let is_stated = matches!(resolution, Resolution::Wallet | Resolution::NewWallet);
+        // Without a wallet, the entity may as well be an event or a sale that is lost or archived.
+        let is_user = person.is_some() || resolution == Resolution::NewWallet;
         let wallet = person.and_then(|person| person.wallets.get(&money.currency));
         if !is_stated && wallet.is_some_and(|wallet| may_have_forgotten(wallet, record)) {
             return Some(ItemState::MaybeBooked);
         }
         let (movement, accounts) = match record.kind {
-            // Without a wallet, the entity may as well be an event that the restore has lost.
-            RecordKind::Charge if (is_stated || person.is_some()) && self.has_room(user, money) => {
+            RecordKind::Charge if is_user && self.has_room(user, money) => {
                 (Movement::ToppedUp, (Account::Cash, Account::Available))
             }
             RecordKind::Payout => {

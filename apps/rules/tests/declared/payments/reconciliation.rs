@@ -229,3 +229,27 @@ fn a_return_to_the_wallet_waits_for_the_listing_and_gets_only_the_rest() {
         assert_eq!(current_order(&mut grid, order_id).refunded_minor(), PRICE);
     }
 }
+
+#[test]
+fn a_charge_of_an_unknown_entity_opens_a_wallet_only_on_request() {
+    let mut grid = TestGrid::new();
+    restore(&mut grid, 1_000);
+    for (entity, resolution, state) in [
+        (EVENT.0, Resolution::Wallet, ItemState::UnknownPayment),
+        (user(1).0, Resolution::Wallet, ItemState::UnknownPayment),
+        (user(1).0, Resolution::NewWallet, ItemState::Booked),
+    ] {
+        let record = ProviderRecord {
+            kind: RecordKind::Charge,
+            entity,
+            payment_id: LOST_ID,
+            reference: "p-1".to_owned(),
+            refund_id: None,
+            money: Some(money(PRICE)),
+            at: Moment::from_millis(grid.now),
+        };
+        let done = submit(&mut grid, Command::Book(Box::new(record), resolution));
+        assert_eq!(done, Done::State(state));
+    }
+    assert_eq!(grid.available(user(1), "EUR"), PRICE);
+}
