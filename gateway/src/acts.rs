@@ -26,14 +26,14 @@ const HEDGE_DELAY: Duration = Duration::from_millis(250);
 
 /// The sender of a request. Admin handlers take it as an extractor.
 #[derive(Debug)]
-pub(crate) struct Author {
+pub struct Author {
     pub(crate) operator: Option<String>,
     pub(crate) user: Option<UserId>,
 }
 
 impl Author {
     /// Runs `work` once its author is committed. `name` is `None` for a request of the same route that destroys nothing.
-    pub(crate) async fn record<T>(
+    pub async fn record<T>(
         self,
         grid: &Grid,
         name: Option<&str>,

@@ -53,6 +53,7 @@ mod tasks;
 pub mod topics;
 pub mod units;
 
+pub use acts::Author;
 pub use admin::extension::{AdminError, ConsoleBackend};
 pub use admin::history_line::{HistoryChange, HistoryEnd, HistoryLine};
 pub use admin::job_progress::{JobProgress, JobProgressSource};

@@ -133,7 +133,17 @@ async fn act_as_operator(grid: &Grid, token_file: &Path) -> Vec<String> {
         grid.run(&arguments.collect::<Vec<_>>()).done();
     }
     post_as(grid, token, "messages/0/1/settle", &json!({})).await;
+    let record = json!({
+        "kind": "charge", "entity": unknown, "payment_id": unknown, "reference": "p-1",
+        "money": {"amount": "1.00", "currency": "EUR"}, "at": "2026-01-01T00:00:00Z",
+    });
+    for resolution in ["wallet", "dismissed"] {
+        let body = json!({"action": "book", "record": record, "resolution": resolution});
+        post_as(grid, token, "reconciliation", &body).await;
+    }
     let rows = [
+        "book_lost_payment %/% %",
+        "dismiss_lost_payment %/% %",
         "drop_outbox_job 0:999 %",
         "discard_suspended_work %",
         "discard_failed_tasks parking ok",

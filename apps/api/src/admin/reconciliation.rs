@@ -12,7 +12,7 @@ use axum::http::Uri;
 use gateway::calls::RawRequest;
 use gateway::connection::http::{self, Body, HttpResult, ok};
 use gateway::protocol::page::{Page, Paging};
-use gateway::{Failure, Shared};
+use gateway::{Author, Failure, Shared};
 use grid::Read;
 use serde::Deserialize;
 use uuid::Uuid;
@@ -40,8 +40,21 @@ fn check_upgraded(shared: &Shared) -> Result<(), Failure> {
     }
 }
 
+/// An operator's decision is final, so its author is recorded.
+const fn act_name(resolution: Resolution) -> Option<&'static str> {
+    match resolution {
+        Resolution::Retry => None,
+        Resolution::Wallet | Resolution::NewWallet => Some("book_lost_payment"),
+        Resolution::Dismissed => Some("dismiss_lost_payment"),
+    }
+}
+
 /// Every action is idempotent.
-pub(super) async fn act(State(shared): State<Arc<Shared>>, body: Body) -> HttpResult {
+pub(super) async fn act(
+    State(shared): State<Arc<Shared>>,
+    author: Author,
+    body: Body,
+) -> HttpResult {
     check_upgraded(&shared)?;
     let request: ActionRequest = serde_json::from_str(&body.text().await?)
         .map_err(|error| Failure::bad_request(error.to_string()))?;
@@ -53,15 +66,22 @@ pub(super) async fn act(State(shared): State<Arc<Shared>>, body: Body) -> HttpRe
             return Err(Failure::bad_request("record: required for `book`, and only there").into());
         }
     };
+    let (name, target) = match &command {
+        Command::Book(record, resolution) => (
+            act_name(*resolution),
+            format!("{}/{}", record.entity, record.key().2),
+        ),
+        _ => (None, String::new()),
+    };
     let command = domains::Command::Reconciliation(command);
-    match calls::execute_for(
-        &shared.core().grid,
+    let core = shared.core();
+    let work = Box::pin(calls::execute_for(
+        &core.grid,
         UserId(Uuid::nil()),
         "reconcile",
         command,
-    )
-    .await?
-    {
+    ));
+    match author.record(&shared.grid, name, &target, work).await? {
         domains::Done::Reconciliation(done) => ok(&done),
         _ => Err(Failure::unexpected("expected the result of a reconciliation").into()),
     }
