@@ -169,17 +169,21 @@ fn without_leader(observed: &Observations, findings: &mut Vec<Finding>) {
     let answering: Vec<u64> = observed.statuses().map(|(id, _)| id).collect();
     let evidence = |partitions: &[&PartitionHealth]| {
         let ids = partitions.iter().map(|health| health.partition);
-        let voters = partitions.first().map(|first| node_list(&first.voters));
-        vec![
-            format!("partitions {}", comma_separated(ids)),
-            format!("voters of the first: {}", voters.unwrap_or_default()),
-            format!("nodes that answer: {}", node_list(&answering)),
-        ]
+        let mut lines = vec![format!("partitions {}", comma_separated(ids))];
+        if let Some(first) = partitions.first().filter(|first| !first.voters.is_empty()) {
+            lines.push(format!("voters of the first: {}", node_list(&first.voters)));
+        }
+        lines.push(match answering.is_empty() {
+            true => "no node answers".to_owned(),
+            false => format!("nodes that answer: {}", node_list(&answering)),
+        });
+        lines
     };
     if !lost.is_empty() {
         let mut silent = observed.nodes.values().filter(|node| node.status.is_none());
         let caution = match silent.all(|node| matches!(node.gateway, GatewayAnswer::Refused(_))) {
             true => "",
+            false if answering.is_empty() => "first check --url and this machine's network. Then ",
             false => {
                 "the nodes that answer may be the ones that are cut off, while the others still accept writes: \
                       first run `grid doctor` with every node's gateway in --url. Otherwise, "
@@ -379,6 +383,18 @@ mod tests {
         }
         reassess(&mut observed);
         assert!(by_code(&observed, "no_quorum").action.contains("cut off"));
+    }
+
+    #[test]
+    fn a_grid_without_an_answering_node_gets_no_empty_lists() {
+        let mut observed = healthy();
+        for id in 1..=3 {
+            observed.nodes.insert(id, Default::default());
+        }
+        reassess(&mut observed);
+        let finding = by_code(&observed, "no_quorum");
+        assert_eq!(finding.evidence[1..], ["no node answers"]);
+        assert!(!finding.action.contains("nodes that answer"));
     }
 
     #[test]
