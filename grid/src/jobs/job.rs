@@ -38,6 +38,7 @@ struct Instance {
     label: String,
     health: Mutex<Health>,
     is_held: watch::Receiver<bool>,
+    fence: CancellationToken,
 }
 
 #[derive(Debug)]
@@ -123,6 +124,7 @@ impl Job {
         spec: &'static JobSpec,
         label: String,
         is_held: watch::Receiver<bool>,
+        fence: CancellationToken,
     ) -> Self {
         let health = Mutex::new(Health {
             phase: Phase::BetweenAttempts,
@@ -137,6 +139,7 @@ impl Job {
             label,
             health,
             is_held,
+            fence,
         }))
     }
 
@@ -224,9 +227,16 @@ impl Job {
         }
         let held = self.clone();
         let work = Box::pin(async move {
-            if held.wait_for_release().await {
-                work.await;
+            if !held.wait_for_release().await {
+                return;
             }
+            tokio::select! {
+                biased;
+                () = held.0.fence.cancelled() => held.idle(),
+                () = work => return,
+            }
+            // A job that returns is reported, with the advice to restart it.
+            std::future::pending::<()>().await;
         });
         Task { job, work }
     }

@@ -1,12 +1,12 @@
 //! The list of a process's jobs.
 
 use std::fmt::Display;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
 
 use super::job::{Job, Task};
 use super::spec::JobSpec;
@@ -20,7 +20,7 @@ pub(super) const INSTANCES_MAX: usize = 4_096;
 pub struct Jobs {
     listed: Arc<Mutex<Vec<Job>>>,
     is_held: watch::Sender<bool>,
-    is_fenced: Arc<AtomicBool>,
+    fence: CancellationToken,
 }
 
 impl Jobs {
@@ -42,15 +42,15 @@ impl Jobs {
         self.is_fenced() || *self.is_held.borrow()
     }
 
-    /// Records that a restored grid has replaced this one. It lasts until the process ends.
+    /// Stops the outward jobs until the process ends, because a restored grid has replaced this one.
     pub fn fence(&self) {
-        self.is_fenced.store(true, Ordering::Relaxed);
+        self.fence.cancel();
     }
 
     /// Whether [`Self::fence`] was called.
     #[must_use]
     pub fn is_fenced(&self) -> bool {
-        self.is_fenced.load(Ordering::Relaxed)
+        self.fence.is_cancelled()
     }
 
     /// Lists a job until the last clone of its handle is dropped. Pass its loop to [`Job::run`] or [`Job::run_blocking`].
@@ -116,7 +116,7 @@ impl Jobs {
     }
 
     fn insert(&self, spec: &'static JobSpec, label: String) -> Job {
-        let job = Job::new(spec, label, self.is_held.subscribe());
+        let job = Job::new(spec, label, self.is_held.subscribe(), self.fence.clone());
         let mut jobs = self.listed.lock();
         jobs.retain(|other| other.is_listed(Some(&job)));
         if jobs.len() < INSTANCES_MAX {

@@ -46,6 +46,31 @@ async fn an_outward_job_starts_only_after_the_release() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_fence_stops_running_and_later_outward_jobs_and_no_others() {
+    static PUBLISH: JobSpec = JobSpec::internal("publish", "publishes").outward();
+    let jobs = Jobs::default();
+    let work = |job: super::Job| async move {
+        tokio::time::sleep(2 * MINUTE).await;
+        job.finish();
+    };
+    let mut running = jobs.run(&PUBLISH, work);
+    tokio::time::timeout(MINUTE, &mut running)
+        .await
+        .expect_err("at work");
+    jobs.fence();
+    jobs.set_held(false);
+    let mut later = jobs.run(&PUBLISH, work);
+    for task in [&mut running, &mut later] {
+        tokio::time::timeout(60 * MINUTE, task)
+            .await
+            .expect_err("stopped");
+    }
+    jobs.run(&PERIODIC, work).await;
+    assert_eq!(states(&jobs), [JobState::Idle]);
+    assert!(jobs.is_held());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_failure_counts_after_its_grace_period_and_until_a_success_or_a_leader_change() {
     let jobs = Jobs::default();
     let job = jobs.register(&UPLOAD);
