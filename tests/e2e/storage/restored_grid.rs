@@ -9,7 +9,7 @@ use sqlx::{Connection, PgConnection};
 
 use crate::storage::archived_sales_and_requests::Archived;
 use crate::storage::restores::{buy, pay_in, server};
-use crate::support::{Grid, grid_command, person, text, wait_for};
+use crate::support::{Grid, grid as run_grid, grid_command, person, text, wait_for};
 
 const HOST: u128 = 9;
 const PAYER: u128 = 1;
@@ -114,6 +114,8 @@ fn hold_finding(grid: &Grid) -> Option<Value> {
 
 /// `PAYER`'s partition ran a job before the restore and has none open. Another partition never had one.
 async fn payments_wait_for_the_release(grid: &Grid) {
+    assert_eq!(grid.ready["hold"], "restored");
+    assert_eq!(grid.run(&["status"]).done()["hold"], "restored");
     assert_eq!(
         hold_finding(grid).expect("a finding")["severity"],
         "warning"
@@ -134,6 +136,7 @@ async fn payments_wait_for_the_release(grid: &Grid) {
 
     assert!(grid.run(&["outbox", "release"]).done()["partitions"].as_u64() > Some(0));
     assert_eq!(hold_finding(grid), None);
+    assert!(grid.run(&["status"]).done()["hold"].is_null());
     assert_eq!(grid.run(&["outbox", "release"]).done()["partitions"], 0);
     pay_in(grid, PAYER).await;
     wait_for("the held payment has its page", async || {
@@ -156,8 +159,11 @@ async fn the_lost_payout_is_booked(grid: &Grid) {
     );
 }
 
-/// The copy has production's provider and database URL.
-async fn a_staging_copy_pays_by_itself(copy: &Grid, production: &Grid) {
+/// The copy has production's provider, and its commands get production's database URL.
+async fn a_staging_copy_pays_by_itself(copy: &Grid, production: &Grid, url: &str) {
+    assert_eq!(copy.ready["hold"], "staging");
+    assert_eq!(copy.run(&["status"]).done()["hold"], "staging");
+    let database = format!("--database-url={url}");
     assert_eq!(copy.get("/health", person(1)).await["staging"], true);
     let ticket_key = async |grid: &Grid| grid.get("/v1/ticket-key", person(PAYER)).await;
     assert_ne!(ticket_key(copy).await, ticket_key(production).await);
@@ -174,8 +180,11 @@ async fn a_staging_copy_pays_by_itself(copy: &Grid, production: &Grid) {
     .await;
     for (command, code) in [
         (&["outbox", "release"][..], "staging_copy"),
-        (&["pump", "pause"][..], "different_grids"),
-        (&["pump", "resync", "--repair"][..], "different_grids"),
+        (&["pump", "pause", &database][..], "different_grids"),
+        (
+            &["pump", "resync", "--repair", &database][..],
+            "different_grids",
+        ),
     ] {
         let refused = copy.run(command);
         assert_eq!(refused.json["error"]["code"], code, "{refused:?}");
@@ -272,8 +281,12 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
 
     // This replay crosses the first restore.
     printed(&path("staging"), &[&restore[..], &["--staging"]].concat());
-    let copy = up("staging", &old_sql.url);
-    a_staging_copy_pays_by_itself(&copy, &grid).await;
+    let data_dir = format!("--data-dir={}", path("staging").display());
+    let refused = run_grid(&[&data_dir, "up", "--port=0", "--database-url", &old_sql.url]);
+    assert_eq!(refused.json["error"]["code"], "different_grids");
+    let copy = Grid::up_with_env(&path("staging"), &["--nodes=1", "--no-database"], &provider);
+    assert!(printed(&path("staging"), &["status"]).contains("This is a staging copy"));
+    a_staging_copy_pays_by_itself(&copy, &grid, &old_sql.url).await;
     copy.stop().await;
     grid.stop().await;
 }

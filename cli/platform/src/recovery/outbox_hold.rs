@@ -8,6 +8,7 @@ use cli_shared::failure::Failure;
 use grid::jobs::JobSpec;
 use grid::{NodeClient, NodeStatus};
 use grid_core::restore::is_staging_id;
+use serde::Serialize;
 use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
@@ -54,6 +55,33 @@ pub(crate) fn held_partitions<'a>(
         };
     }
     held
+}
+
+/// Why a grid has no outward effects, as `grid up` and `grid status` show it.
+#[derive(Clone, Copy, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Hold {
+    Staging,
+    Restored,
+}
+
+impl Hold {
+    pub(crate) fn of(cluster: &ClusterStatus) -> Option<Self> {
+        if cluster.statuses().any(is_staging) {
+            return Some(Self::Staging);
+        }
+        is_held(cluster.statuses())?.then_some(Self::Restored)
+    }
+
+    pub(crate) const fn paragraph(self) -> &'static str {
+        match self {
+            Self::Staging => "This is a staging copy: it simulates payments and sends nothing.\n\n",
+            Self::Restored => {
+                "This restored grid is held: payments, emails, webhooks, the export and backups \
+                 wait for `grid outbox release`.\n\n"
+            }
+        }
+    }
 }
 
 /// Printed after a restore.

@@ -15,6 +15,7 @@ use grid::{ClockJump, GatewayEntry, NodeReport};
 use grid_core::PartitionId;
 use serde::Serialize;
 
+use crate::recovery::outbox_hold::Hold;
 use crate::status::cluster::{self, ClusterStatus};
 use crate::supervise::start_failure_in;
 
@@ -48,6 +49,8 @@ struct DatabaseStatus {
 #[derive(Debug, Serialize)]
 struct Document {
     state: HealthState,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hold: Option<Hold>,
     #[serde(flatten)]
     cluster: ClusterStatus,
     /// The standalone gateways.
@@ -146,6 +149,7 @@ async fn read(context: &Context, api: &Api) -> anyhow::Result<Document> {
     let database = DatabaseStatus::read(context.database_url(None)?.as_deref()).await;
     Ok(Document {
         state: cluster.health.state,
+        hold: Hold::of(&cluster),
         gateways: cluster.gateways(),
         not_started: not_started(context, &cluster),
         cluster,
@@ -227,8 +231,9 @@ fn text(document: &Document) -> String {
     for health in &cluster.health.partitions {
         partitions.add_row(partition_row(cluster, database, health));
     }
+    let hold = document.hold.map_or("", Hold::paragraph);
     let mut text = format!(
-        "the grid is {}\n\n{nodes}\n\n{partitions}\n\n",
+        "the grid is {}\n\n{hold}{nodes}\n\n{partitions}\n\n",
         document.state
     );
     // This part quotes text from other processes, so its control characters are escaped. Only the tables have colours.
@@ -434,6 +439,7 @@ mod tests {
     fn control_characters_from_nodes_are_escaped() {
         let health = grid::health::assess(&[], 0);
         let document = Document {
+            hold: None,
             state: health.state,
             cluster: ClusterStatus {
                 node_id: 1,

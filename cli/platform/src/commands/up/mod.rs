@@ -27,6 +27,7 @@ use cli_shared::membership::is_running;
 use data_pump::database::DatabaseOptions;
 use futures_util::future::join_all;
 use grid_config::{PARTITIONS_MAX, Settings};
+use grid_core::restore::is_staging_id;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
@@ -35,6 +36,7 @@ use super::server::gateway::public_url;
 use super::server::gateway_tls;
 use crate::application::{Build, CliApplication, needs_apps};
 use crate::process::container;
+use crate::recovery::staging;
 use crate::security::keys::Keys as _;
 use crate::supervise::{NodeProcess, becomes_free, free_ports};
 use autoscale::LocalDriver;
@@ -93,8 +95,8 @@ pub(crate) struct UpArgs {
     /// Discard the --autoscale, --config, --database-url and --public-url saved from earlier starts
     #[arg(long)]
     forget_options: bool,
-    /// Continue with new keys if the old ones are lost. Tickets sold so far fail at check-in, and all users must log in
-    /// again
+    /// Continue with new keys if the old ones are lost, or identity.key has leaked. Users must log in again, and with a new
+    /// ticket.key, tickets sold so far fail at check-in
     #[arg(long)]
     new_keys: bool,
     /// Use mutual TLS between nodes. Certificates are created in the data directory, and later starts keep using them
@@ -126,8 +128,8 @@ pub(crate) async fn run(
     let apps = select_apps(build, &mut args, known.as_ref(), matches)?;
     data_pump::export::check(apps.sql(), &settings.export)
         .map_err(|error| Failure::Usage(error.to_string()))?;
-    if let Some(url) = args.database_url.as_ref().filter(|_| is_new) {
-        refuse_foreign_database(&context, url).await?;
+    if let Some(url) = &args.database_url {
+        refuse_foreign_database(&context, known.as_ref(), url).await?;
     }
     saved_options::check_keys(&context, known.as_ref(), &mut saved, args.new_keys)?;
     let mut all_members = prepare(&context, &args, known, settings.cluster.partitions)?;
@@ -248,8 +250,18 @@ async fn supervise(
 }
 
 /// Refuses to create a grid on a database that another grid has written to. The likely cause is that the other grid's data
-/// directory is not mounted.
-async fn refuse_foreign_database(context: &Context, url: &str) -> anyhow::Result<()> {
+/// directory is not mounted. Of the existing grids, only a staging copy is refused: the others must sell without their database.
+async fn refuse_foreign_database(
+    context: &Context,
+    known: Option<&GridFile>,
+    url: &str,
+) -> anyhow::Result<()> {
+    if let Some(grid) = known {
+        if is_staging_id(grid.grid_id.as_u128()) {
+            staging::refuse_foreign_database(grid.grid_id, url).await?;
+        }
+        return Ok(());
+    }
     let Some(owner) = data_pump::database::owner(url).await else {
         return Ok(());
     };
@@ -427,6 +439,10 @@ async fn serve(
     let state = database.borrow().clone();
     let has_tables = has_tables(&state).await;
     extension.before_ready(context, &state).await?;
+    let hold = match is_new {
+        true => None,
+        false => Box::pin(ready::find_hold(context, grid)).await,
+    };
     let report = Ready {
         context,
         grid,
@@ -436,6 +452,7 @@ async fn serve(
         absent: &absent,
         state,
         has_tables,
+        hold,
         took: started.elapsed(),
     };
     report.print(context.output, extension)?;

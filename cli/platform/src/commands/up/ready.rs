@@ -8,13 +8,31 @@ use cli_shared::context::Context;
 use cli_shared::data_dir::{GatewayPort, GridFile, NodeEntry};
 use cli_shared::output::Output;
 use cli_shared::quick_build;
+use grid_core::restore::is_staging_id;
 use serde_json::json;
 
 use super::database::DatabaseState;
 use super::extension::{Extension, Summary};
 use super::readiness::FailedProcess;
+use crate::recovery::outbox_hold::Hold;
 use crate::security::secret_argument::without_password;
+use crate::status::cluster::ClusterStatus;
 use crate::supervise::NodeProcess;
+
+/// How long the ready line waits for the grid's status.
+const STATUS_WAIT: Duration = Duration::from_secs(5);
+
+/// `None` also if the grid does not answer, which must not fail its start.
+pub(super) async fn find_hold(context: &Context, grid: &GridFile) -> Option<Hold> {
+    if is_staging_id(grid.grid_id.as_u128()) {
+        return Some(Hold::Staging);
+    }
+    // `--url` may name another grid.
+    context.local_data_dir()?;
+    let api = context.api().ok()?;
+    let fetched = tokio::time::timeout(STATUS_WAIT, ClusterStatus::fetch(&api)).await;
+    Hold::of(&fetched.ok()?.ok()?)
+}
 
 /// The content of the ready line.
 pub(super) struct Ready<'a> {
@@ -30,6 +48,7 @@ pub(super) struct Ready<'a> {
     pub(super) state: DatabaseState,
     /// Whether the database has its tables and report views.
     pub(super) has_tables: bool,
+    pub(super) hold: Option<Hold>,
     /// The startup time.
     pub(super) took: Duration,
 }
@@ -92,6 +111,7 @@ impl Ready<'_> {
             "data_dir": self.context.data_dir.path(),
             "config": self.grid.saved_options.config,
             "database": database,
+            "hold": self.hold,
             "started_in_ms": cli_shared::rolling::millis(self.took),
             "build_warning": quick_build::warning(),
         });
@@ -151,6 +171,7 @@ impl Ready<'_> {
             self.grid.partitions,
             self.took.as_secs_f64()
         );
+        text.push_str(self.hold.map_or("", Hold::paragraph));
         for absent in self.absent {
             let FailedProcess {
                 name, reason, log, ..

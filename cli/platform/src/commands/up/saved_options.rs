@@ -92,9 +92,13 @@ pub(super) fn check_keys(
             }
             false => "the tokens that it signed would be invalid",
         };
+        let or_leaked = match path == directory.identity_key_path() {
+            true => ", or has leaked and must stop working now (tickets stay valid)",
+            false => "",
+        };
         let text = format!(
             "{} {what}: {effect}. \
-             Restore your copy of the key (a backup has it). If it is permanently lost, start \
+             Restore your copy of the key (a backup has it). If it is permanently lost{or_leaked}, start \
              once with --new-keys",
             path.display()
         );
