@@ -11,6 +11,7 @@ use data_pump::database::{
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
+use sqlx::{Connection, PgConnection};
 
 use crate::support::{Grid, Outcome, grid as run_grid, person, sigkill, sold, text, wait_for};
 
@@ -109,6 +110,54 @@ fn kill_all(grid: Grid) {
     for node in nodes {
         sigkill(node);
     }
+}
+
+/// A session takes the pump's name once the restore has found no pump and waits.
+async fn a_reconnecting_pump_stops_the_restore(url: &str, data_dir: &Path, keys: &Path) {
+    const IS_WAITING: &str = "SELECT EXISTS (SELECT FROM pg_stat_activity
+        WHERE datname = current_database() AND state = 'idle' AND state_change < now() - interval '1 second')";
+    let mut pump = PgConnection::connect(url).await.expect("a connection");
+    let arguments = [
+        format!("--data-dir={}", data_dir.display()),
+        "restore".to_owned(),
+        format!("--database-url={url}"),
+        format!("--keys={}", keys.display()),
+        "--accept-data-loss".to_owned(),
+    ];
+    let restoring =
+        tokio::task::spawn_blocking(move || run_grid(&arguments.each_ref().map(String::as_str)));
+    wait_for("the restore waits", async || {
+        let is_waiting: bool = sqlx::query_scalar(IS_WAITING)
+            .fetch_one(&mut pump)
+            .await
+            .ok()?;
+        is_waiting.then_some(())
+    })
+    .await;
+    let rename = sqlx::query("SET application_name = 'spacegrid-pump'");
+    rename.execute(&mut pump).await.expect("renamed");
+    let refused = restoring.await.expect("no panic");
+    assert_eq!(refused.json["error"]["code"], "grid_running", "{refused:?}");
+    assert!(!data_dir.join("node-1").exists());
+    pump.close().await.expect("closed");
+}
+
+/// Follows docs/operating/secrets.md, and starts the grid.
+fn replace_leaked_identity_key(data_dir: &Path, arguments: &[&str]) -> Grid {
+    let read = |name: &str| std::fs::read_to_string(data_dir.join(name)).expect("a key");
+    let (leaked, ticket_key) = (read("identity.pub"), read("ticket.key"));
+    std::fs::write(data_dir.join("identity.key"), "07".repeat(32)).expect("written");
+    let refused = run_grid(&[
+        "--data-dir",
+        data_dir.to_str().expect("plain"),
+        "up",
+        "--port=0",
+    ]);
+    assert!(refused.json.to_string().contains("leaked"), "{refused:?}");
+    let grid = Grid::up_with(data_dir, &[arguments, &["--new-keys"]].concat());
+    assert!(!read("identity.pub").contains(leaked.trim()));
+    assert_eq!(read("ticket.key"), ticket_key);
+    grid
 }
 
 /// Runs `grid verify`, which waits until the tables match the grid.
@@ -228,6 +277,7 @@ async fn a_restore_needs_consent_to_possible_loss_and_fences_the_old_grid() {
     let refused = restore(&database, &place("second"), &keys);
     assert_eq!(refused.code, 1, "{refused:?}");
     assert_eq!(refused.json["error"]["code"], "data_loss", "{refused:?}");
+    a_reconnecting_pump_stops_the_restore(&database.url, &place("second"), &first).await;
     let accepted = [&keys[..], &["--accept-data-loss"]].concat();
     let accepted = restore(&database, &place("second"), &accepted).done();
     assert_eq!(accepted["accepted_data_loss"], true);
@@ -262,7 +312,7 @@ async fn a_restore_needs_consent_to_possible_loss_and_fences_the_old_grid() {
     buy(&grid, &event_id, 6, 2).await;
     grid.stop().await;
     // The database still belongs to the restored grid.
-    let grid = Grid::up_with(&place("second"), &with_database);
+    let grid = replace_leaked_identity_key(&place("second"), &with_database);
     assert_eq!(seats_sold(&grid, &event_id), 7);
     buy(&grid, &event_id, 7, 1).await;
     verify(&grid);

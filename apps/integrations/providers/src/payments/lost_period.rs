@@ -84,6 +84,11 @@ async fn is_paying(client: &GridClient<Unit>, grid: Uuid) -> bool {
     matches!(answer, domains::Answer::Reconciliation(Answer::Progress(Some(progress))) if progress.grid == grid && progress.is_paying)
 }
 
+/// A grid that can still be rolled back cannot reconcile, and pays as older builds do. Either level may lag behind the other.
+fn pays_unreconciled(replica_level: Option<u16>, grid_level: u16) -> bool {
+    replica_level.is_some_and(|level| level.max(grid_level) < LEVEL_RECOVERY)
+}
+
 pub(crate) enum Clearance {
     Unchanged,
     /// The lost grid has sent a part of the refund, and this task sends the rest.
@@ -110,9 +115,10 @@ pub(crate) async fn clear(
             .look_at_led(partition, |_| Clearance::Unchanged)
             .unwrap_or(Clearance::Stop(Step::Busy));
     };
-    // A grid that can still be rolled back cannot reconcile, and pays as older builds do.
-    let level = client.replica_feature_level(partition);
-    if level.is_some_and(|level| level.max(client.feature_level()) < LEVEL_RECOVERY) {
+    if pays_unreconciled(
+        client.replica_feature_level(partition),
+        client.feature_level(),
+    ) {
         return Clearance::Unchanged;
     }
     if !Box::pin(is_paying(client, restore.grid)).await {
@@ -289,5 +295,19 @@ pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers, job: &
             client.attach(ATTACHED_RECONCILIATION, move || value.clone());
             published = health;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_grid_that_is_known_to_be_below_the_level_pays_unreconciled() {
+        let older = LEVEL_RECOVERY - 1;
+        assert!(pays_unreconciled(Some(older), older));
+        assert!(!pays_unreconciled(Some(LEVEL_RECOVERY), older));
+        assert!(!pays_unreconciled(Some(older), LEVEL_RECOVERY));
+        assert!(!pays_unreconciled(None, older));
     }
 }
