@@ -170,6 +170,23 @@ impl Sale {
         self.update_due(context, number, PaidWith::Deposit);
     }
 
+    /// Completes a recorded payment with the deposit, which still secured other bids when the payment came.
+    pub(super) fn apply_deferred_deposit(&mut self, context: Context, paddle: u32) {
+        let bidder = self.bidder(paddle);
+        if context.feature_level() < LEVEL_RECOVERY || bidder.deposit_for.is_some() {
+            return;
+        }
+        let covered = bidder.invoices.iter().copied().find(|&number| {
+            let stored = self.stored_invoice(number);
+            stored.invoice.state == InvoiceState::Open
+                && stored.prepayments.recorded > 0
+                && stored.invoice.due.minor <= self.usable_deposit(number)
+        });
+        if let Some(number) = covered {
+            self.apply_deposit(context, number);
+        }
+    }
+
     pub(super) fn open_invoices(&self, paddle: u32) -> usize {
         let is_open =
             |number: &&u32| self.stored_invoice(**number).invoice.state == InvoiceState::Open;

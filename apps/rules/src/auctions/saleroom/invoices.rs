@@ -75,6 +75,7 @@ impl Sale {
             let mail = self.notification(MailKind::NothingWon, None);
             self.notify(context, bidder.user, mail);
         }
+        self.apply_deferred_deposit(context, paddle);
         self.end_deposit(context, paddle);
     }
 

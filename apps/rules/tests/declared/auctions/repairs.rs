@@ -117,6 +117,20 @@ fn a_deposit_either_secures_bids_or_pays_an_invoice() {
 }
 
 #[test]
+fn a_deposit_that_secured_bids_completes_a_recorded_payment_when_the_sale_ends() {
+    for (paid, state, deposit) in [(5_000, "paid", "applied"), (4_999, "open", "in_wallet")] {
+        let mut room = sale_with_early_invoice();
+        room.bid(1, 2, 10_000);
+        room.transfer(1, paid);
+        assert_eq!(room.documents()[0]["state"], "open");
+        room.run(HOST, "Cancel", json!({}));
+        room.deliver_all();
+        assert_eq!(room.documents()[0]["state"], state);
+        assert_eq!(room.deposit(1), deposit);
+    }
+}
+
+#[test]
 fn a_resale_after_a_lapse_returns_the_deposit_once_and_removes_the_mark() {
     for is_applied in [false, true] {
         let mut room = sale_with_invoice(&json!({}), 2);
