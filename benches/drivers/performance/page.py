@@ -56,7 +56,7 @@ LONG_SALE_FIGURES = {
     "at the end: idempotency records": "heap_mb.records",
     "change feeds": "heap_mb.feeds",
     "tickets, halls, connections and caches": "heap_mb.other",
-    "program, stacks and the allocator's free pages": "heap_mb.unallocated",
+    "stacks and the allocator's free pages": "heap_mb.unallocated",
 }
 
 

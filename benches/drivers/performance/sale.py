@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from tempfile import NamedTemporaryFile
 from typing import Any
 
+from entry_memory import resident_bytes
 from grid_servers import IDEMPOTENCY_LIFETIME_S, NODES
 from results import say
 from runs import PATIENCE_S, ended
@@ -229,9 +230,10 @@ def run_sale(
 
 
 def heap_mb(grid: Deployment) -> dict[str, float]:
-    """The parts of the average node's resident memory. Builds before d99df7a do not report their allocated bytes."""
-    names = ("grid_remembered_bytes", "grid_feed_bytes", "grid_memory_used_bytes", "process_resident_memory_bytes")
-    records, feeds, allocated, resident = (total / len(grid.nodes) / 1e6 for total in grid.metrics(*names))
+    """The parts of the average node's resident memory. Older builds do not report their allocated bytes."""
+    totals = grid.metrics("grid_remembered_bytes", "grid_feed_bytes", "grid_memory_used_bytes")
+    totals.append(sum(map(resident_bytes, grid.nodes)))
+    records, feeds, allocated, resident = (total / len(grid.nodes) / 1e6 for total in totals)
     rest = {"other": allocated - records - feeds, "unallocated": resident - allocated} if allocated else {}
     return {"records": records, "feeds": feeds, **rest}
 
