@@ -32,7 +32,7 @@ SAMPLED = {
     "Raft": ("partition", r"openraft::core::raft_core|proposer::Proposer"),
 }
 # The pump lags behind a saturated sale, so these come from its totals after the catch-up.
-TOTALLED = {"pump": ("node", "pump_us"), "PostgreSQL": ("pump's connection", "database_us")}
+TOTALLED = {"pump": ("partition", "pump_us"), "PostgreSQL": ("partition", "database_us")}
 
 
 @contextmanager

@@ -108,7 +108,7 @@ impl Exporter {
             backlog: Backlog::new(expects_database),
             client,
         });
-        let thread = PumpThread::start().map_err(SetupError::Thread)?;
+        let thread = PumpThread::start(1).map_err(SetupError::Thread)?;
         let jobs = shared.client.jobs();
         let mut partitions = Vec::new();
         for partition in shared.client.layout().iter() {

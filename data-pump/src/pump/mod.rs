@@ -75,7 +75,7 @@ pub use service_stats::{DatabaseRoute, Uploader, spool_files};
 pub use shared::{PumpContext, wall_clock_ms};
 pub use status::{FenceOutcomes, WriterState, WriterStatus};
 pub use tasks::{ApplicationTasks, StartTasks};
-use thread::PumpThread;
+use thread::{PumpThread, writer_threads};
 #[cfg(test)]
 pub(crate) use transaction::WritePosition;
 
@@ -150,7 +150,8 @@ impl Pump {
     /// Starts a writer for every partition and returns immediately. The writers connect and create the schema in the background,
     /// and wait if the database is unavailable.
     pub fn start(options: PumpOptions) -> Result<Self, PumpError> {
-        let thread = PumpThread::start().map_err(PumpError::Thread)?;
+        let threads = writer_threads(options.settings.connections_max);
+        let thread = PumpThread::start(threads).map_err(PumpError::Thread)?;
         let entered = thread.handle().enter();
         let connections = Connections::new(
             &options.database_url,
