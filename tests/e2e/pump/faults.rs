@@ -15,7 +15,7 @@ use uuid::Uuid;
 use crate::support::buyers::Crowd;
 use crate::support::nodes::{NODES, leader_in};
 use crate::support::sql_proxy::{SqlProxy, StopPoint, StoppedTransaction};
-use crate::support::{Grid, TIMEOUT, person, sample, sigkill, text, wait_for};
+use crate::support::{EIGHT_WORKERS, Grid, TIMEOUT, person, sample, sigkill, text, wait_for};
 
 const USER: &str = "spacegrid";
 const LIVE: &str = "live";
@@ -60,7 +60,9 @@ impl Rig {
         let address = proxy.url(USER, LIVE);
         let arguments = ["--database-url", &address];
         let data_dir = folder.path().join("grid");
-        let grid = tokio::task::block_in_place(|| Grid::up_with(&data_dir, &arguments));
+        let grid = tokio::task::block_in_place(|| {
+            Grid::up_with_env(&data_dir, &arguments, &[EIGHT_WORKERS])
+        });
         let event = import(&grid);
         let event_id = text(&event["event_id"]).to_owned();
         let rig = Self {
