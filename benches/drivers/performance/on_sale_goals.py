@@ -12,7 +12,7 @@ from typing import Any
 
 from page_tables import number, table
 
-from .store import HTTP1, OURS, RELEASED, Results
+from .store import OURS, RELEASED, Results
 from .stripe import ENDPOINT_PER_S
 
 ON_SALE_PAGE = Path("docs/reference/on-sale.md")
@@ -44,7 +44,6 @@ def correctness(run: Any) -> list[Row]:
     ends = run["crowd"]["ends"]
     return [
         Row("buyers with tickets", ends.get("paid", 0), least=1),
-        Row("buyers who used HTTP/2", run["crowd"]["people_with_http2"]),
         Row("buyers who paid and have none", run["crowd"]["without_tickets"], most=0),
         Row("buyers who gave up before the event's page had loaded", ends.get("not_connected", 0)),
         Row("visits that ended with an error", ends.get("failed", 0), most=0),
@@ -108,24 +107,21 @@ def cost_ms(run: Any) -> float:
 
 def purchase(part: Any) -> list[Row]:
     rows, runs = [], part["runs"]
-    for side, name in ((RELEASED, "d99df7a"), (OURS, "this build"), (HTTP1, "this build with HTTP/1.1")):
+    for side, name in ((RELEASED, "d99df7a"), (OURS, "this build")):
         own, people = runs[side], runs[side][0]["crowd"]["people"]
         is_complete = [run["ok"] and run["crowd"]["ends"] == {"paid": people} for run in own]
         rows += [
             Row(f"{name}: the nodes' ms for a purchase", median(map(cost_ms, own))),
             Row(f"{name}: with their idle work", median(1000 * run["nodes_s"] / people for run in own)),
             Row(f"{name}: requests for a purchase", median(run["crowd"]["requests"] / people for run in own)),
-            Row(f"{name}: buyers who used HTTP/2", median(run["crowd"]["people_with_http2"] for run in own)),
             Row(f"{name}: emails for a purchase", median(run["emails"] / people for run in own), least=1),
             Row(f"{name}: runs with a failed purchase", is_complete.count(False), most=0),
         ]
     share = median(cost_ms(ours) / cost_ms(theirs) for ours, theirs in zip(runs[OURS], runs[RELEASED]))
-    http1_share = median(cost_ms(ours) / cost_ms(theirs) for ours, theirs in zip(runs[HTTP1], runs[RELEASED]))
     return [
         *rows,
         Row("pairs", part["pairs"]),
         Row("share of d99df7a's processor time, %", 100 * share, most=60),
-        Row("the same with HTTP/1.1, %", 100 * http1_share),
         Row("purchases a second for each core, calculated", 1000 / median(map(cost_ms, runs[OURS]))),
     ]
 

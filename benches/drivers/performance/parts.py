@@ -30,7 +30,7 @@ from .deployment import deployed
 from .overload import run_overload
 from .sale import SET_UP_TIMEOUT_S, Sale, WatchedSale, run_sale
 from .stages import stage_costs
-from .store import BEFORE, DIST, HTTP1, OURS, RELEASED, Record, origin, sha256
+from .store import BEFORE, DIST, OURS, RELEASED, Record, origin, sha256
 
 SEARCHES = {OURS: "search", BEFORE: "search-before"}
 OPEN_SEARCHES = {OURS: "search-open", BEFORE: "search-open-before"}
@@ -188,7 +188,6 @@ def purchase(options: Namespace) -> None:
     sides: dict[str, Callable[[], Any]] = {
         side: partial(run_crowd, os.environ[side], VENUE, f"{arguments} --visit={visits[side]}") for side in visits
     }
-    sides[HTTP1] = partial(run_crowd, os.environ[OURS], VENUE, f"{arguments} --visit={visits[OURS]} --http1-only")
     settings = {"arguments": arguments, "visits": [sha256(visit) for visit in visits.values()]}
     record("purchase", options, sides, settings).alternate(sides, options.pairs)
 

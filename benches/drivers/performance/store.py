@@ -19,8 +19,6 @@ from .deployment import generator
 
 # The builds, by the variables that name their programs.
 OURS, BEFORE, DIST, RELEASED = "GRID", "BEFORE", "DIST", "RELEASED"
-# The side of `purchase` on which the buyers of GRID do not offer HTTP/2.
-HTTP1 = "HTTP/1.1"
 # The stored documents, by the names of their parts.
 Results = dict[str, Any]
 

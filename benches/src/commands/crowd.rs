@@ -74,9 +74,6 @@ pub(crate) struct CrowdArgs {
     /// The requests of another build's pages, as in benches/visits/ [default: this build's]
     #[arg(long, value_name = "FILE")]
     visit: Option<PathBuf>,
-    /// Offer only HTTP/1.1 [default: over TLS also HTTP/2, as a browser does]
-    #[arg(long)]
-    http1_only: bool,
     /// Kill the busiest partition's leader this long after the start (needs the grid's data directory)
     #[arg(long, value_name = "DURATION")]
     kill_busiest_after: Option<SignedDuration>,
@@ -205,7 +202,6 @@ async fn prepare(
     let connect_within = Some(positive_duration(args.connect_within, "--connect-within")?);
     let shopping = Shopping {
         has_room: args.room_rate > 0,
-        offers_http2: !args.http1_only,
         buying_time: positive_duration(args.buying_time, "--buying-time")?,
         give_up_after: positive_duration(args.give_up_after, "--give-up-after")?,
         baskets: args.baskets,

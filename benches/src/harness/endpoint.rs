@@ -94,16 +94,6 @@ impl Endpoint {
         endpoint
     }
 
-    /// Offers these protocols by ALPN. The copy shares this endpoint's TLS sessions.
-    pub(crate) fn offering(&self, protocols: &[&str]) -> Self {
-        let mut endpoint = self.clone();
-        if let Some((config, _)) = &mut endpoint.tls {
-            let names = protocols.iter().map(|name| name.as_bytes().to_vec());
-            Arc::make_mut(config).alpn_protocols = names.collect();
-        }
-        endpoint
-    }
-
     /// Resolves the host. It blocks, so call it before a measurement.
     pub(crate) fn ipv4_address(&self) -> Result<SocketAddr, Failure> {
         let mut found = self.authority.to_socket_addrs().into_iter().flatten();

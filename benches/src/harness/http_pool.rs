@@ -1,4 +1,4 @@
-//! A pool of persistent HTTP connections, each carrying one request at a time. Only a browser's pool may use HTTP/2 instead.
+//! A pool of persistent HTTP connections, each carrying one request at a time.
 //!
 //! The generator sends ten thousand requests per second from the gateways' own machine, so a request must be cheap: there is no
 //! URL parsing, and no support for redirects, proxies or cookies.
@@ -11,10 +11,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::client::conn::http2;
 use hyper::http::request::Builder;
-use hyper::{Request, Response, Uri, header};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper::{Request, Response, header};
+use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use uuid::Uuid;
@@ -22,11 +21,6 @@ use uuid::Uuid;
 use crate::failure::Failure;
 use crate::harness::endpoint::{Connection, Endpoint};
 use crate::harness::identity;
-
-const ALPN_HTTP1: &str = "http/1.1";
-const ALPN_HTTP2: &str = "h2";
-
-type Http2Sender = http2::SendRequest<Full<Bytes>>;
 
 /// A request got no response. The caller should try another gateway.
 #[derive(Debug, thiserror::Error)]
@@ -39,86 +33,22 @@ pub(crate) enum HttpError {
     Request(#[from] hyper::http::Error),
 }
 
-/// The server's choice when it was last offered HTTP/2.
-#[derive(Debug)]
-enum Negotiated {
-    Nothing,
-    Http1,
-    Http2(Http2Sender),
-}
-
 #[derive(Debug)]
 struct Gateway {
     endpoint: Endpoint,
     /// Selects the source address.
     user: Option<Uuid>,
     idle: Mutex<Vec<SendRequest<Full<Bytes>>>>,
-    /// `None` if HTTP/2 is not offered. Locked during a handshake, so that concurrent requests share its connection.
-    negotiated: Option<tokio::sync::Mutex<Negotiated>>,
 }
 
 impl Gateway {
-    async fn connect(&self, endpoint: &Endpoint) -> std::io::Result<Connection> {
+    async fn connect(&self) -> std::io::Result<Connection> {
         if let Some(user) = self.user {
-            return Box::pin(endpoint.connect_as(user)).await;
+            return Box::pin(self.endpoint.connect_as(user)).await;
         }
-        let stream = TcpStream::connect(&endpoint.authority).await?;
+        let stream = TcpStream::connect(&self.endpoint.authority).await?;
         stream.set_nodelay(true)?;
-        endpoint.establish(stream).await
-    }
-
-    /// The one HTTP/2 connection. If the server chooses HTTP/1.1, the new connection joins the idle ones instead.
-    async fn negotiate(
-        &self,
-        negotiated: &tokio::sync::Mutex<Negotiated>,
-    ) -> Result<Option<Http2Sender>, HttpError> {
-        let mut negotiated = negotiated.lock().await;
-        match &*negotiated {
-            Negotiated::Http1 => return Ok(None),
-            Negotiated::Http2(sender) if !sender.is_closed() => return Ok(Some(sender.clone())),
-            _ => {}
-        }
-        let endpoint = self.endpoint.offering(&[ALPN_HTTP2, ALPN_HTTP1]);
-        let mut sender = match self.connect(&endpoint).await? {
-            Connection::Tls(stream)
-                if stream.get_ref().1.alpn_protocol() == Some(ALPN_HTTP2.as_bytes()) =>
-            {
-                let opening = http2::handshake::<_, _, Full<Bytes>>(
-                    TokioExecutor::new(),
-                    TokioIo::new(stream),
-                );
-                let (sender, connection) = Box::pin(opening).await?;
-                // A connection error surfaces in the connection's requests.
-                tokio::spawn(async move { connection.await.ok() });
-                *negotiated = Negotiated::Http2(sender.clone());
-                return Ok(Some(sender));
-            }
-            Connection::Tls(stream) => start_http(stream).await?,
-            Connection::Plain(stream) => start_http(stream).await?,
-        };
-        *negotiated = Negotiated::Http1;
-        sender.ready().await?;
-        self.release(sender);
-        Ok(None)
-    }
-
-    async fn send_http2(
-        &self,
-        mut sender: Http2Sender,
-        request: Builder,
-        body: Bytes,
-    ) -> Result<Response<Bytes>, HttpError> {
-        let mut request = request.body(Full::new(body))?;
-        let uri = format!("https://{}{}", self.endpoint.authority, request.uri());
-        *request.uri_mut() = uri.parse::<Uri>().map_err(hyper::http::Error::from)?;
-        let (head, body) = sender.send_request(request).await?.into_parts();
-        let body = body.collect().await?.to_bytes();
-        Ok(Response::from_parts(head, body))
-    }
-
-    fn release(&self, sender: SendRequest<Full<Bytes>>) {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        idle.push(sender);
+        self.endpoint.establish(stream).await
     }
 
     /// An idle connection, or a new one.
@@ -134,7 +64,7 @@ impl Gateway {
                 return Ok(sender);
             }
         }
-        match self.connect(&self.endpoint).await? {
+        match self.connect().await? {
             Connection::Plain(stream) => start_http(stream).await,
             Connection::Tls(stream) => start_http(stream).await,
         }
@@ -162,7 +92,6 @@ impl HttpPool {
             Endpoint::parse(url).map(|endpoint| Gateway {
                 endpoint,
                 user: None,
-                negotiated: None,
                 idle: Mutex::default(),
             })
         };
@@ -175,7 +104,6 @@ impl HttpPool {
         let gateways = endpoints.iter().map(|endpoint| Gateway {
             endpoint: endpoint.with_own_sessions(),
             user: identity::uses_tokens().then_some(user),
-            negotiated: None,
             idle: Mutex::default(),
         });
         Self {
@@ -183,24 +111,12 @@ impl HttpPool {
         }
     }
 
-    /// Like [`Self::of_user`], and names its protocols in the TLS handshake.
-    pub(crate) fn of_browser(endpoints: &[Endpoint], user: Uuid, offers_http2: bool) -> Self {
-        let mut pool = Self::of_user(endpoints, user);
-        for gateway in &mut pool.gateways {
-            gateway.endpoint = gateway.endpoint.offering(&[ALPN_HTTP1]);
-            if offers_http2 {
-                gateway.negotiated = Some(tokio::sync::Mutex::new(Negotiated::Nothing));
-            }
-        }
-        pool
-    }
-
-    /// A new connection for HTTP/1.1 outside the pool, and its `HOST:PORT`.
+    /// A new connection outside the pool, and its `HOST:PORT`.
     pub(crate) async fn connect(&self, turn: usize) -> std::io::Result<(&str, Connection)> {
         let gateway = &self.gateways[turn % self.gateways.len()];
         Ok((
             gateway.endpoint.authority.as_str(),
-            gateway.connect(&gateway.endpoint).await?,
+            gateway.connect().await?,
         ))
     }
 
@@ -224,11 +140,6 @@ impl HttpPool {
         body: Bytes,
     ) -> Result<Response<Bytes>, HttpError> {
         let gateway = &self.gateways[turn % self.gateways.len()];
-        if let Some(negotiated) = &gateway.negotiated
-            && let Some(sender) = Box::pin(gateway.negotiate(negotiated)).await?
-        {
-            return Box::pin(gateway.send_http2(sender, request, body)).await;
-        }
         let mut sender = gateway.checkout().await?;
         let request: Request<_> = request
             .header(header::HOST, &gateway.endpoint.authority)
@@ -237,7 +148,8 @@ impl HttpPool {
         let body = body.collect().await?.to_bytes();
         // The connection becomes ready for the next request shortly after the response's last byte.
         if sender.ready().await.is_ok() {
-            gateway.release(sender);
+            let mut idle = gateway.idle.lock().unwrap_or_else(PoisonError::into_inner);
+            idle.push(sender);
         }
         Ok(Response::from_parts(head, body))
     }

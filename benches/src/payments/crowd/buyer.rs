@@ -47,9 +47,7 @@ fn is_rejection(error: &anyhow::Error, code: &str) -> bool {
 
 impl Buyer {
     pub(super) fn new(shared: Arc<Shared>, gateway: usize, id: Uuid) -> Self {
-        let offers_http2 =
-            matches!(shared.plan.behaviour, Behaviour::Shopping(shopping) if shopping.offers_http2);
-        let mut tab = Tab::new(Network::new(&shared.endpoints, gateway, id, offers_http2));
+        let mut tab = Tab::new(Network::new(&shared.endpoints, gateway, id));
         tab.values.insert("buyer", id.simple().to_string());
         Self {
             shared,
@@ -84,7 +82,6 @@ impl Buyer {
             connection_retries: self.tab.network.failures,
             missed_deadlines: self.tab.network.missed_deadlines,
             requests: self.tab.network.requests,
-            used_http2: self.tab.network.used_http2,
             ..self.outcome
         })
     }

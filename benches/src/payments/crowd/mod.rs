@@ -67,7 +67,6 @@ pub(crate) enum Behaviour {
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(crate) struct Shopping {
     pub(crate) has_room: bool,
-    pub(crate) offers_http2: bool,
     /// The mean: a buyer takes from half to one and a half times as long.
     pub(crate) buying_time: Duration,
     /// Buyers without seats give up this long after the first arrival.

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use hyper::header::{self, HeaderValue};
 use hyper::http::request::Builder;
-use hyper::{Method, Request, Response, Version};
+use hyper::{Method, Request, Response};
 use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
@@ -103,28 +103,21 @@ pub(super) struct Network {
     pub(super) identity: Option<(&'static str, String)>,
     /// HTTP requests and WebSocket messages, with their retries.
     pub(super) requests: usize,
-    pub(super) used_http2: bool,
     /// Failed connection attempts, and lost connections.
     pub(super) failures: usize,
     pub(super) missed_deadlines: usize,
 }
 
 impl Network {
-    pub(super) fn new(
-        endpoints: &[Endpoint],
-        gateway: usize,
-        buyer: Uuid,
-        offers_http2: bool,
-    ) -> Self {
+    pub(super) fn new(endpoints: &[Endpoint], gateway: usize, buyer: Uuid) -> Self {
         Self {
-            pool: HttpPool::of_browser(endpoints, buyer, offers_http2),
+            pool: HttpPool::of_user(endpoints, buyer),
             gateway,
             cache: BTreeMap::new(),
             random: SeededRng::new(buyer.as_u128() as u64),
             login: None,
             identity: None,
             requests: 0,
-            used_http2: false,
             failures: 0,
             missed_deadlines: 0,
         }
@@ -219,7 +212,6 @@ impl Network {
                     paths.push(path);
                     continue;
                 };
-                self.used_http2 |= response.version() == Version::HTTP_2;
                 let status = response.status().as_u16();
                 if matches!(status, 429 | 502..=504) {
                     // A proxy's error is not JSON.

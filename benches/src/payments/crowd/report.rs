@@ -19,7 +19,6 @@ pub(super) struct BuyerOutcome {
     pub(super) end: String,
     pub(super) error: Option<String>,
     pub(super) has_paid: bool,
-    pub(super) used_http2: bool,
     pub(super) seats: usize,
     pub(super) requests: usize,
     pub(super) connection_retries: usize,
@@ -57,7 +56,6 @@ pub(super) fn progress(outcomes: &[BuyerOutcome]) -> String {
 #[derive(Debug, Serialize)]
 pub(crate) struct CrowdReport {
     people: usize,
-    people_with_http2: usize,
     /// The time from the first arrival until the last buyer was connected.
     connected_in_s: f64,
     /// Failed connection attempts, and lost connections.
@@ -110,7 +108,6 @@ impl CrowdReport {
         let errors = outcomes.iter().filter_map(|outcome| outcome.error.clone());
         Self {
             people: outcomes.len(),
-            people_with_http2: outcomes.iter().filter(|outcome| outcome.used_http2).count(),
             connected_in_s: of(|outcome| outcome.connected_at).max_s,
             connection_retries: outcomes
                 .iter()
