@@ -93,7 +93,8 @@ fn the_platform_uses_no_library_feature_that_only_the_applications_or_tests_enab
             "*",
             &["hashbrown::HashMap", "hashbrown::HashSet", "hashbrown::{"],
         ),
-        ("hyper-util", "http2", &[".http2", "conn::auto"]),
+        ("hyper", "http2", &["http2"]),
+        ("hyper-util", "http2", &["http2"]),
         (
             "jsonwebtoken",
             "use_pem",

@@ -23,10 +23,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio_rustls::server::TlsStream;
 
-use super::http::{HEADER_BYTES_MAX, HEADERS_MAX, problem, router};
-use super::http2;
+use super::http::{problem, router};
 use super::overload::{FirstRequest, Overload};
-use super::tls::{self, Offer, TlsTerminator};
+use super::tls::{self, TlsTerminator};
 use super::upgrade::ConnectionPermit;
 use crate::auth::PeerAddress;
 use crate::edge::exchange::{Exchanges, TimedSocket};
@@ -42,6 +41,10 @@ use crate::shared::Shared;
 const KEEP_ALIVE_MS: u64 = 100_000;
 /// The keep-alive timeout for trusted proxies, which are few. Google's load balancers have a fixed timeout of 600 s.
 const PROXY_KEEP_ALIVE_MS: u64 = 620_000;
+/// The maximum number of headers in a request.
+const HEADERS_MAX: usize = 64;
+/// The buffer size of an HTTP connection. It also limits the combined size of the request line and headers.
+const HTTP_BUFFER_BYTES_MAX: usize = 32 << 10;
 /// The pause after a failed `accept`, typically because the system has run out of sockets.
 const ACCEPT_RETRY_MS: u64 = 50;
 /// The connections that may wait for `accept`; the kernel lowers it to `net.core.somaxconn`. Further clients try again after a second
@@ -206,9 +209,8 @@ async fn accept_tls(
     overload: &Overload,
     encryption: &TlsTerminator,
     stream: TcpStream,
-    offer: Offer,
 ) -> io::Result<TlsStream<TcpStream>> {
-    let mut accepting = pin!(encryption.accept(stream, offer));
+    let mut accepting = pin!(encryption.accept(stream));
     let first_step = poll_fn(|cx| Poll::Ready(accepting.as_mut().poll(cx)));
     let progress = overload.run_handshake(first_step).await;
     match progress {
@@ -220,7 +222,7 @@ async fn accept_tls(
 
 /// Performs the TLS handshake, then serves the connection.
 async fn serve_tls(
-    shared: &Arc<Shared>,
+    shared: &Shared,
     router: Router,
     stream: TcpStream,
     encryption: &TlsTerminator,
@@ -235,11 +237,6 @@ async fn serve_tls(
     }
     let handshake = shared.edge.handshakes.begin();
     let timeout = Duration::from_millis(shared.settings.edge.header_timeout_ms);
-    // A proxy would put many clients on one connection, where they would share one turn in the run queue, and one slow reader's timeout.
-    let offer = match shared.edge.is_proxy(permits.1.address) {
-        true => Offer::Http1,
-        false => Offer::Http1AndHttp2,
-    };
     let accepting = async {
         if !tls::is_tls(&stream).await? {
             let failure = Failure::bad_request("this port speaks https and wss");
@@ -247,7 +244,7 @@ async fn serve_tls(
             return Ok(None);
         }
         // Boxed, so that the connection's task does not keep this memory after the handshake.
-        let accepting = Box::pin(accept_tls(&shared.overload, encryption, stream, offer));
+        let accepting = Box::pin(accept_tls(&shared.overload, encryption, stream));
         accepting.await.map(Some)
     };
     let accepted = tokio::select! {
@@ -257,13 +254,6 @@ async fn serve_tls(
     };
     let failed = match accepted {
         Ok(Ok(Some(stream))) => {
-            if tls::is_http2(&stream) {
-                let keep_alive = keep_alive_timeout(shared, &permits.0, &permits.1);
-                let serving = Box::pin(http2::serve(
-                    shared, router, stream, handshake, permits, keep_alive,
-                ));
-                return shared.overload.connections.run(serving).await;
-            }
             let reuse = Reuse::KeepAlive;
             let serving = pin!(serve(shared, router, stream, handshake, permits, reuse));
             return shared.overload.connections.run(serving).await;
@@ -276,18 +266,6 @@ async fn serve_tls(
     tracing::debug!(error = failed, "a TLS handshake failed");
 }
 
-fn keep_alive_timeout(shared: &Shared, permit: &ConnectionPermit, peer: &Peer) -> Duration {
-    let header_timeout_ms = shared.settings.edge.header_timeout_ms;
-    let free = permit.0.semaphore().available_permits();
-    let keep_alive_ms = match shared.edge.is_proxy(peer.address) {
-        true => PROXY_KEEP_ALIVE_MS,
-        false if 2 * free >= shared.settings.connections_max => KEEP_ALIVE_MS,
-        // Browsers leave several idle connections open, and slots are now scarce.
-        false => header_timeout_ms,
-    };
-    Duration::from_millis(keep_alive_ms.max(header_timeout_ms))
-}
-
 /// What becomes of a connection after its first response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reuse {
@@ -295,7 +273,7 @@ enum Reuse {
     Close,
 }
 
-/// Serves a connection's HTTP/1.1 requests until it closes or is upgraded.
+/// Serves a connection's HTTP requests until it closes or is upgraded.
 async fn serve<I>(
     shared: &Shared,
     router: Router,
@@ -307,6 +285,13 @@ async fn serve<I>(
     I: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let header_timeout_ms = shared.settings.edge.header_timeout_ms;
+    let free = permit.0.semaphore().available_permits();
+    let keep_alive_ms = match shared.edge.is_proxy(peer.address) {
+        true => PROXY_KEEP_ALIVE_MS,
+        false if 2 * free >= shared.settings.connections_max => KEEP_ALIVE_MS,
+        // Browsers leave several idle connections open, and slots are now scarce.
+        false => header_timeout_ms,
+    };
     let router = TowerToHyperService::new(router);
     let has_request = AtomicBool::new(false);
     let exchanges = Exchanges::of(&peer);
@@ -337,10 +322,10 @@ async fn serve<I>(
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         // This timer starts at the previous response, so it is also the keep-alive timeout.
-        .header_read_timeout(keep_alive_timeout(shared, &permit, &peer))
+        .header_read_timeout(Duration::from_millis(keep_alive_ms.max(header_timeout_ms)))
         .keep_alive(reuse == Reuse::KeepAlive)
         .max_headers(HEADERS_MAX)
-        .max_buf_size(HEADER_BYTES_MAX)
+        .max_buf_size(HTTP_BUFFER_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades();
     let mut connection = pin!(connection);

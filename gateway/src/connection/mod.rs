@@ -21,7 +21,6 @@ mod dispatch;
 mod fast_read;
 mod goodbye;
 pub mod http;
-mod http2;
 mod in_flight;
 pub mod inbox;
 mod overload;

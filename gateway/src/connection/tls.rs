@@ -28,8 +28,6 @@ use tokio_rustls::server::TlsStream;
 
 /// The first byte of every TLS connection: a handshake record.
 const HANDSHAKE_RECORD: u8 = 22;
-const ALPN_HTTP1: &[u8] = b"http/1.1";
-const ALPN_HTTP2: &[u8] = b"h2";
 
 static JOB: JobSpec = JobSpec::new(
     "gateway_certificate",
@@ -83,13 +81,6 @@ pub enum TlsError {
     Unavailable(#[source] rustls::Error),
 }
 
-/// The HTTP versions that a client may choose in the handshake.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Offer {
-    Http1,
-    Http1AndHttp2,
-}
-
 /// The contents of the certificate and key files.
 struct PemFiles {
     certificate: Vec<u8>,
@@ -126,17 +117,8 @@ impl TlsTerminator {
     ///
     /// # Errors
     /// If the handshake or the connection fails.
-    pub(crate) async fn accept(
-        &self,
-        stream: TcpStream,
-        offer: Offer,
-    ) -> io::Result<TlsStream<TcpStream>> {
-        let mut acceptor = self.acceptor.read().clone();
-        if offer == Offer::Http1 {
-            let mut config = rustls::ServerConfig::clone(acceptor.config());
-            config.alpn_protocols = vec![ALPN_HTTP1.to_vec()];
-            acceptor = TlsAcceptor::from(Arc::new(config));
-        }
+    pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+        let acceptor = self.acceptor.read().clone();
         acceptor.accept(stream).await
     }
 
@@ -188,10 +170,6 @@ pub(crate) async fn is_tls(stream: &TcpStream) -> io::Result<bool> {
     Ok(stream.peek(&mut first).await? == 1 && first == [HANDSHAKE_RECORD])
 }
 
-pub(crate) fn is_http2(stream: &TlsStream<TcpStream>) -> bool {
-    stream.get_ref().1.alpn_protocol() == Some(ALPN_HTTP2)
-}
-
 fn digest(texts: &PemFiles) -> (u64, u64) {
     let hash = xxhash_rust::xxh3::xxh3_64;
     (hash(&texts.certificate), hash(&texts.key))
@@ -236,7 +214,7 @@ fn acceptor(
         .with_no_client_auth()
         .with_single_cert(chain, key)
         .map_err(unusable_key)?;
-    config.alpn_protocols = vec![ALPN_HTTP2.to_vec(), ALPN_HTTP1.to_vec()];
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
     config.ticketer = ring::Ticketer::new().map_err(TlsError::Unavailable)?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
@@ -289,7 +267,7 @@ mod tests {
         let near = async {
             let (stream, _) = listener.accept().await?;
             assert!(is_tls(&stream).await?);
-            encryption.accept(stream, Offer::Http1AndHttp2).await
+            encryption.accept(stream).await
         };
         let far = async {
             let name = ServerName::try_from("localhost").expect("a name");

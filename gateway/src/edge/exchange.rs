@@ -64,11 +64,6 @@ impl Exchanges {
         }
     }
 
-    /// Marks the end of the last response in progress.
-    pub(crate) fn finish(&self) {
-        *self.stage.lock() = Stage::Flushing;
-    }
-
     /// Wraps a response to detect its end. An upgrade is not tracked, because the connection stops being HTTP.
     pub(crate) fn track_response(
         self: Arc<Self>,
@@ -132,7 +127,7 @@ impl HttpBody for TrackedBody {
 impl Drop for TrackedBody {
     fn drop(&mut self) {
         if let Some(exchanges) = &self.exchanges {
-            exchanges.finish();
+            *exchanges.stage.lock() = Stage::Flushing;
         }
     }
 }

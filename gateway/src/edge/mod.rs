@@ -265,20 +265,6 @@ impl Edge {
         Ok(Peer { address, slot })
     }
 
-    /// Takes another slot of a connection's address, for a concurrent HTTP/2 stream. The connect rate does not apply.
-    pub(crate) fn stream(&self, peer: &Peer) -> Result<Peer, Failure> {
-        let Some(held) = &peer.slot else {
-            return Ok(peer.clone());
-        };
-        let Some(slot) = held.limiters().open(self.address_connections_max) else {
-            return Err(self.reject(ExceededLimit::AddressConnections, SLOT_RETRY_AFTER_MS));
-        };
-        Ok(Peer {
-            address: peer.address,
-            slot: Some(Arc::new(slot)),
-        })
-    }
-
     /// Charges `cost` requests to the client's address.
     pub fn request(&self, peer: &Peer, client: IpAddr, cost: u64) -> Result<(), Failure> {
         let Some(slot) = &peer.slot else {

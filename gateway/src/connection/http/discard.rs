@@ -50,11 +50,6 @@ impl HttpBody for Discarding {
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
         self.is_arriving = matches!(frame, Some(Ok(_)));
-        // hyper ends an HTTP/2 body without an error if the client resets its stream with `NO_ERROR`.
-        if frame.is_none() && self.body.size_hint().lower() > 0 {
-            let error = axum::Error::new("the body is shorter than its Content-Length");
-            return Poll::Ready(Some(Err(error)));
-        }
         Poll::Ready(frame)
     }
 

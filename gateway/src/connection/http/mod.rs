@@ -21,8 +21,3 @@ pub use answer::{created, ok, ok_at};
 pub use extract::{AuthenticatedCaller, Body, Listing, id, partition};
 pub(crate) use extract::{caller_or_guest, idempotency_key};
 pub use problem::{HttpResult, Problem};
-
-/// The maximum number of headers in a request.
-pub(super) const HEADERS_MAX: usize = 64;
-/// The combined size of the request line and headers. It is also the buffer size of an HTTP/1.1 connection.
-pub(super) const HEADER_BYTES_MAX: usize = 32 << 10;

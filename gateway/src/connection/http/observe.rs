@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use axum::body::HttpBody as _;
 use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::middleware::Next;
@@ -181,7 +180,7 @@ fn admit(
         .headers()
         .get(header::CONTENT_LENGTH)
         .and_then(|value| value.to_str().ok()?.parse().ok());
-    let has_body = !request.body().is_end_stream();
+    let has_body = request.headers().contains_key(header::TRANSFER_ENCODING);
     // The caller is not authorised yet, and announcing a length costs nothing. The body budget counts the rest later.
     let longest = SMALL_BYTES_MAX;
     let bytes = match announced {

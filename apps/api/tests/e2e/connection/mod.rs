@@ -3,7 +3,6 @@
 pub(crate) mod bad_input;
 pub(crate) mod goodbyes;
 pub(crate) mod http;
-mod http2;
 pub(crate) mod pipelining;
 pub(crate) mod requests;
 pub(crate) mod tls;

@@ -19,14 +19,14 @@ use crate::harness::{Grid, person, text, with_timeout};
 const BIDS: u32 = 200;
 
 /// A certificate that only this test trusts.
-pub(super) fn issue(directory: &Path) -> CertificateDer<'static> {
+fn issue(directory: &Path) -> CertificateDer<'static> {
     let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("made");
     std::fs::write(directory.join("crt"), made.cert.pem()).expect("written");
     std::fs::write(directory.join("key"), made.signing_key.serialize_pem()).expect("written");
     made.cert.der().clone()
 }
 
-pub(super) fn options(directory: &Path, address: &str) -> TlsOptions {
+fn options(directory: &Path, address: &str) -> TlsOptions {
     TlsOptions {
         listener: std::net::TcpListener::bind(address).expect("a free port"),
         certificate_file: directory.join("crt"),
