@@ -209,7 +209,7 @@ async fn accept_tls(
     overload: &Overload,
     encryption: &TlsTerminator,
     stream: TcpStream,
-) -> io::Result<TlsStream<TcpStream>> {
+) -> io::Result<Box<TlsStream<TcpStream>>> {
     let mut accepting = pin!(encryption.accept(stream));
     let first_step = poll_fn(|cx| Poll::Ready(accepting.as_mut().poll(cx)));
     let progress = overload.run_handshake(first_step).await;

@@ -117,9 +117,10 @@ impl TlsTerminator {
     ///
     /// # Errors
     /// If the handshake or the connection fails.
-    pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+    pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<Box<TlsStream<TcpStream>>> {
         let acceptor = self.acceptor.read().clone();
-        acceptor.accept(stream).await
+        // Boxed, because each layer that passes the stream on would copy its large state.
+        acceptor.accept(stream).await.map(Box::new)
     }
 
     /// Reloads the certificate whenever its files change. Never returns.

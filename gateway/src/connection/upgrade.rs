@@ -101,9 +101,9 @@ pub(super) fn transport(upgraded: Upgraded) -> Option<(Transport, Vec<u8>)> {
         }
         Err(upgraded) => upgraded,
     };
-    let parts = upgraded.downcast::<TokioIo<TimedSocket<TlsStream<TcpStream>>>>();
+    let parts = upgraded.downcast::<TokioIo<TimedSocket<Box<TlsStream<TcpStream>>>>>();
     let parts = parts.ok()?;
-    let transport = Transport::Tls(Box::new(parts.io.into_inner().into_inner()));
+    let transport = Transport::Tls(parts.io.into_inner().into_inner());
     Some((transport, parts.read_buf.to_vec()))
 }
 
