@@ -87,6 +87,11 @@ class Sessions:
 
     def expire_archive(self) -> None:
         last = int(self.sql("SELECT max(last_index) FROM log_entries"))
+        # The first snapshot is due by the age of the first entry.
+        self.sql(
+            "UPDATE log_entries SET first_at = first_at - interval '2 hours'"
+            " WHERE last_index = (SELECT min(last_index) FROM log_entries WHERE first_at IS NOT NULL)"
+        )
 
         def is_pruned() -> bool:
             # Backdating makes a new snapshot due, and then makes that one the archive's base.
