@@ -13,7 +13,7 @@ use processing_unit::units::compatibility::check_value;
 use processing_unit::units::limits::{
     KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
 };
-use processing_unit::units::manifest::{EntityManifest, ItemManifest};
+use processing_unit::units::manifest::{EntityManifest, ItemManifest, Manifest};
 use processing_unit::units::{
     Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
 };
@@ -75,11 +75,17 @@ fn needs_force(reason: &str) -> Failure {
 }
 
 /// Reads the entity's own partition: another may be down, or have another version during a deployment.
-async fn entity_manifest(shared: &Shared, address: &Address) -> Result<EntityManifest, Failure> {
+pub(super) async fn active_manifest(
+    shared: &Shared,
+    address: &Address,
+) -> Result<Manifest, Failure> {
     let found = description_at(shared, address.key, &address.unit).await?;
     let active = found.ok_or_else(|| not_deployed(&address.unit))?.active;
-    let mut manifest =
-        manifest_of(&active.ok_or_else(|| refused("the unit has no active version"))?)?;
+    manifest_of(&active.ok_or_else(|| refused("the unit has no active version"))?)
+}
+
+async fn entity_manifest(shared: &Shared, address: &Address) -> Result<EntityManifest, Failure> {
+    let mut manifest = active_manifest(shared, address).await?;
     let (index, _) = manifest
         .interface()
         .entity(&address.entity)
