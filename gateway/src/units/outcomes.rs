@@ -14,8 +14,16 @@ pub const CODES: [&str; 3] = [UNIT_REJECTED, UNIT_FAILED, DEPLOYMENT_REFUSED];
 /// The minimum retry delay for a busy unit. A unit whose queue is full cannot report a delay of its own.
 const RETRY_AFTER_MS_MIN: u64 = 50;
 
+/// Some reasons have the advice already, and keep it because replies are hashed.
+fn with_retry_advice(reason: &str) -> String {
+    match reason.contains("try again later") {
+        true => reason.to_owned(),
+        false => format!("{reason}: try again later"),
+    }
+}
+
 pub(super) fn busy(reason: &str, wait_ms: u64) -> Failure {
-    let text = format!("{reason}: try again later");
+    let text = with_retry_advice(reason);
     Failure::retry_after(ErrorCode::Overloaded, text, wait_ms.max(RETRY_AFTER_MS_MIN))
 }
 
@@ -78,5 +86,17 @@ pub(super) const fn outcome_label(outcome: &Outcome) -> OutcomeLabel {
         Outcome::Rejected { .. } | Outcome::Unknown(_) => OutcomeLabel::Rejected,
         Outcome::Failed(_) => OutcomeLabel::Failed,
         Outcome::Busy(_) => OutcomeLabel::Busy,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_retry_advice;
+
+    #[test]
+    fn the_advice_to_retry_appears_once() {
+        let text = with_retry_advice("the queue is full");
+        assert_eq!(text, "the queue is full: try again later");
+        assert_eq!(with_retry_advice(&text), text);
     }
 }

@@ -58,7 +58,7 @@ fn text(found: &Entities) -> String {
         ]);
     }
     let mut text = match found.entities.is_empty() {
-        true => "no entity has used a noticeable part of its budget".to_owned(),
+        true => "no built-in entity has used a noticeable part of its budget; for a deployed unit, run `grid unit entities NAME`".to_owned(),
         false => rows.to_string(),
     };
     if !found.partitions_without_leader.is_empty() {
