@@ -46,6 +46,7 @@ fn summary(shared: &Shared, listed: &UnitSummary, found: Option<&Description>) -
         "epoch": found.map_or(0, |found| found.epoch),
         "definition": definition,
         "revised_formats": definition.as_ref().is_some_and(|one| one.has_revised_formats),
+        "supports_delays": shared.grid.client.feature_level() >= LEVEL_LEASES,
         "pending": found.and_then(|found| found.pending.as_ref()),
         "entries": listed.status.entities,
         "bytes": listed.status.bytes,

@@ -30,6 +30,8 @@ pub(super) struct Described {
     pub(super) definition: Option<Definition>,
     #[serde(default)]
     revised_formats: bool,
+    #[serde(default)]
+    pub(super) supports_delays: bool,
     pub(super) pending: Option<Progress>,
     pub(super) entries: u64,
     pub(super) bytes: u64,

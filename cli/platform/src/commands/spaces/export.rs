@@ -44,15 +44,14 @@ async fn write(context: &Context, args: &ExportArgs, out: impl Write) -> anyhow:
     let json = context.output.json || (args.out.is_none() && io::stdout().is_terminal());
     let bar = Output { json }.bar(found.entries, "exporting");
     let (mut after, mut count) = (None, 0);
-    let mut held = 0;
     loop {
         let page = page(&api, &path, after).await?;
         for entry in page.items {
-            held += u64::from(entry.leased_until.is_some());
             writer.add(&Saved {
                 key: entry.key,
                 value: entry.value,
                 expires_at: entry.expires_at,
+                leased_until: entry.leased_until,
             })?;
             count += 1;
         }
@@ -61,12 +60,6 @@ async fn write(context: &Context, args: &ExportArgs, out: impl Write) -> anyhow:
         if after.is_none() {
             writer.finish()?;
             bar.finish_and_clear();
-            if held > 0 {
-                eprintln!(
-                    "delayed or leased entries: {}. After an import they can be taken at once; a backup keeps their delays",
-                    with_commas(held)
-                );
-            }
             return Ok(count);
         }
     }

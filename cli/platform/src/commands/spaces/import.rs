@@ -18,7 +18,7 @@ const BATCH_OPERATIONS_MAX: usize = 500;
 /// A batch ends once it has this size. With the largest entry it stays below the route's 256 KiB.
 const BATCH_BYTES: usize = 160 << 10;
 /// An operation's field names and numbers take at most this.
-const OPERATION_BYTES: usize = 80;
+const OPERATION_BYTES: usize = 110;
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArgs {
@@ -46,6 +46,7 @@ struct Report {
     replaced: u64,
     kept: u64,
     expired: u64,
+    delays_dropped: u64,
     notes: Vec<String>,
 }
 
@@ -60,6 +61,10 @@ impl Report {
             (self.replaced, "replaced"),
             (self.kept, "kept as they were"),
             (self.expired, "left out as expired"),
+            (
+                self.delays_dropped,
+                "without their delays, which need `grid upgrade finish`",
+            ),
         ];
         let mut parts = vec![format!("{} entries checked", with_commas(self.entries))];
         parts.extend(
@@ -78,6 +83,7 @@ async fn write_batch(
     args: &ImportArgs,
     reader: &mut Reader,
     report: &mut Report,
+    supports_delays: bool,
 ) -> anyhow::Result<bool> {
     let (mut operations, mut lines, mut bytes) = (Vec::new(), Vec::new(), 0);
     let now_ms = jiff::Timestamp::now().as_millisecond();
@@ -95,6 +101,8 @@ async fn write_batch(
                 continue;
             }
         };
+        let delay_ms = row.delay_ms(now_ms);
+        report.delays_dropped += u64::from(delay_ms.is_some() && !supports_delays);
         // Escapes can double a key's length.
         bytes += OPERATION_BYTES + 2 * row.key.len() + row.value.as_str().len();
         lines.push(line);
@@ -104,7 +112,7 @@ async fn write_batch(
             value: Some(row.value),
             ttl_ms,
             if_version: args.keep_existing.then_some(0),
-            delay_ms: None,
+            delay_ms: delay_ms.filter(|_| supports_delays),
         });
     }
     if operations.is_empty() {
@@ -146,7 +154,8 @@ pub(super) async fn run(context: &Context, args: &ImportArgs) -> anyhow::Result<
     }
     let bar = context.output.bar(report.entries, "writing");
     loop {
-        let written = write_batch(&api, args, &mut reader, &mut report).await;
+        let written =
+            write_batch(&api, args, &mut reader, &mut report, found.supports_delays).await;
         if !written.with_context(|| {
             format!(
                 "the import stopped ({}); more entries may have been written, so remove the cause and run it again",

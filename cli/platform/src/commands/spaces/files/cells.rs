@@ -15,6 +15,24 @@ const MONTHS: [&str; 12] = [
 const TOTALS_LABELS: &str = "total totals subtotal sum summe gesamt gesamtsumme zwischensumme ergebnis gesamtergebnis \
     totaal totale totalt totaux somme suma summa razem итого 合計 合计";
 
+/// How spreadsheets in other languages write booleans.
+const BOOLEAN_WORDS: [(&str, &str); 2] = [
+    (
+        "true",
+        "wahr vrai verdadero vero verdadeiro waar prawda sant истина",
+    ),
+    ("false", "falsch faux falso onwaar fałsz falskt ложь"),
+];
+
+/// The JSON of a cell such as `WAHR`.
+pub(super) fn translated_boolean(cell: &str) -> Option<&'static str> {
+    let cell = cell.trim().to_lowercase();
+    BOOLEAN_WORDS
+        .into_iter()
+        .find(|(_, words)| words.split(' ').any(|word| word == cell))
+        .map(|(json, _)| json)
+}
+
 pub(super) fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }

@@ -5,8 +5,13 @@ use processing_unit::units::manifest::FieldType;
 use super::cells;
 use super::notation::{Notation, is_numeric};
 
+/// Bounds the nesting that a heading can cause.
+const PATH_PARTS_MAX: usize = 128;
+
 pub(super) struct Column {
     pub(super) name: String,
+    /// The most parts that the name has as a dotted path.
+    path_parts: usize,
     /// By the schema, or else by all its cells, so that 01067 and 10115 get the same type.
     kind: FieldType,
     pub(super) is_named_as_text: bool,
@@ -46,12 +51,33 @@ impl Column {
     ) -> Self {
         Self {
             name,
+            path_parts: 1,
             kind,
             is_named_as_text,
             shown: Vec::new(),
             notation: stated,
             allows_groups: stated.is_some(),
             is_ambiguous: false,
+        }
+    }
+
+    /// Makes the name a dotted path.
+    pub(super) fn nested(self) -> Self {
+        Self {
+            path_parts: PATH_PARTS_MAX,
+            ..self
+        }
+    }
+
+    pub(super) fn path(&self) -> Vec<&str> {
+        self.name.splitn(self.path_parts, '.').collect()
+    }
+
+    /// Only the schema can tell such a word from text.
+    fn translated_boolean(&self, cell: &str) -> Option<&'static str> {
+        match self.kind {
+            FieldType::Boolean => cells::translated_boolean(cell),
+            _ => None,
         }
     }
 
@@ -111,9 +137,9 @@ impl Column {
             (true, true) => cells::string(&self.number(cell, self.notation)?),
             (true, false) => self.number(cell, self.notation)?,
             (false, true) => cells::string(cell),
-            (false, false) => {
-                cells::literal(cell).map_or_else(|| cells::string(cell), str::to_owned)
-            }
+            (false, false) => cells::literal(cell)
+                .or_else(|| self.translated_boolean(cell))
+                .map_or_else(|| cells::string(cell), str::to_owned),
         })
     }
 
@@ -121,6 +147,8 @@ impl Column {
     pub(super) fn exported_json(&self, cell: &str) -> Result<String, String> {
         if self.is_named_as_text {
             Ok(cells::string(cells::unmarked(cell)))
+        } else if let Some(json) = self.translated_boolean(cell) {
+            Ok(json.to_owned())
         } else if is_numeric(cell) {
             self.number(cell, self.notation.or(Some(Notation::Point)))
         } else {

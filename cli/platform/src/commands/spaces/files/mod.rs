@@ -2,6 +2,7 @@
 
 mod cells;
 mod columns;
+mod headings;
 mod notation;
 pub(super) mod reader;
 mod records;

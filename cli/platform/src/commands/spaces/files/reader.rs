@@ -9,9 +9,11 @@ use cli_shared::output::comma_separated;
 use encoding_rs::Encoding;
 use processing_unit::units::Json;
 use processing_unit::units::limits::VALUE_BYTES_MAX;
+use processing_unit::units::manifest::FieldType;
 
 use super::cells;
 use super::columns::{self, Column};
+use super::headings;
 use super::notation::{Notation, is_numeric};
 use super::records::Records;
 use super::rules::Rules;
@@ -22,7 +24,7 @@ const ERRORS_SHOWN_MAX: usize = 20;
 const PASS_KEYS_MAX: u64 = if cfg!(test) { 2 } else { 4_000_000 };
 /// Titles and remarks may precede the headings.
 const HEADING_LINE_MAX: u64 = 30;
-/// The fields of an entry in the API. The grid assigns the last three anew.
+/// The fields of an entry in the API. The grid assigns `version` and `deliveries` anew.
 const ENTRY_FIELDS: [&str; 6] = [
     "key",
     "value",
@@ -80,11 +82,15 @@ pub(crate) enum Expiry {
 
 impl Expiry {
     fn parse(text: &str) -> Result<Self, String> {
-        match text.trim().parse::<jiff::Timestamp>() {
-            Ok(at) => Ok(Self::AtMs(at.as_millisecond())),
-            Err(_) if matches!(text.trim(), "" | "null") => Ok(Self::Never),
-            Err(_) => Err("write `expires_at` like 2030-01-31T20:00:00Z".to_owned()),
-        }
+        Ok(time_ms("expires_at", text)?.map_or(Self::Never, Self::AtMs))
+    }
+}
+
+fn time_ms(field: &str, text: &str) -> Result<Option<i64>, String> {
+    match text.trim().parse::<jiff::Timestamp>() {
+        Ok(at) => Ok(Some(at.as_millisecond())),
+        Err(_) if matches!(text.trim(), "" | "null") => Ok(None),
+        Err(_) => Err(format!("write `{field}` like 2030-01-31T20:00:00Z")),
     }
 }
 
@@ -92,18 +98,50 @@ pub(crate) struct Row {
     pub(crate) key: String,
     pub(crate) value: Json,
     pub(crate) expiry: Expiry,
+    leased_until_ms: Option<i64>,
 }
 
 impl Row {
-    fn new(key: &str, json: &str, expiry: Expiry) -> Result<Self, String> {
+    fn new(key: &str, json: &str, expiry: Expiry, leased_until: &str) -> Result<Self, String> {
         let value = Json::parse_value(json.as_bytes(), VALUE_BYTES_MAX)
             .map_err(|reason| format!("the value {reason}"))?;
         Ok(Self {
             key: key.to_owned(),
             value,
             expiry,
+            leased_until_ms: time_ms("leased_until", leased_until)?,
         })
     }
+
+    /// What is left of the entry's delay or lease.
+    pub(crate) fn delay_ms(&self, now_ms: i64) -> Option<u64> {
+        let end = match (self.leased_until_ms?, self.expiry) {
+            // A lease may last until the entry expires, but a delay must end earlier.
+            (end, Expiry::AtMs(expiry)) => end.min(expiry - 1),
+            (end, _) => end,
+        };
+        (end > now_ms).then(|| end.abs_diff(now_ms))
+    }
+}
+
+fn column_for(
+    name: String,
+    options: &ReadOptions,
+    rules: &Rules,
+    notes: &mut Vec<String>,
+) -> Result<Column, String> {
+    let is_export = options.key.is_none();
+    let is_nested = !is_export && headings::is_path(rules.schema(), &name, notes)?;
+    let kind = match name.strip_prefix("value.") {
+        // An export's cells show their types, but a spreadsheet translates booleans.
+        Some(field) if is_export && rules.field_type(field) == FieldType::Boolean => {
+            FieldType::Boolean
+        }
+        _ => rules.field_type(&name),
+    };
+    let is_text = options.text.contains(&name);
+    let column = Column::new(name, kind, is_text, options.decimal);
+    Ok(if is_nested { column.nested() } else { column })
 }
 
 pub(crate) struct Reader {
@@ -142,10 +180,9 @@ impl Reader {
             .map_or(!is_json, |format| format == Format::Csv)
         {
             for name in reader.find_headings()? {
-                let (kind, is_text) = (rules.field_type(&name), options.text.contains(&name));
-                reader
-                    .columns
-                    .push(Column::new(name, kind, is_text, options.decimal));
+                let column = column_for(name, options, rules, notes)
+                    .map_err(|reason| bad_line(reader.first_line, &reason))?;
+                reader.columns.push(column);
             }
             if reader.first_line > line {
                 notes.push(format!(
@@ -306,7 +343,7 @@ impl Reader {
                 .map_err(|_| format!("`{name}` must be a text or a number"))?,
         };
         if self.key.is_some() {
-            return Row::new(&key, line, Expiry::Unstated);
+            return Row::new(&key, line, Expiry::Unstated, "");
         }
         if let Some(other) = fields
             .keys()
@@ -323,6 +360,9 @@ impl Reader {
             &key,
             fields.get("value").ok_or("no field `value`")?.as_str(),
             expiry,
+            fields
+                .get("leased_until")
+                .map_or("", |at| at.as_str().trim_matches('"')),
         )
     }
 
@@ -354,6 +394,7 @@ impl Reader {
             return Err("the headings again: delete this line".to_owned());
         }
         let (mut key, mut whole, mut expiry, mut fields) = ("", None, Expiry::Unstated, Vec::new());
+        let mut leased_until = "";
         for (column, cell) in self.columns.iter().zip(row) {
             let is_key = column.name == self.key.as_deref().unwrap_or("key");
             let is_number = !is_key && !column.is_text() && is_numeric(cell);
@@ -363,26 +404,26 @@ impl Reader {
             let exported = || column.exported_json(cell);
             match (self.key.as_deref(), column.name.as_str()) {
                 (None, "expires_at") => expiry = Expiry::parse(cell)?,
+                (None, "leased_until") => leased_until = cell.as_str(),
                 _ if cell.trim().is_empty() => {}
                 (None, "key") => key = cells::unmarked(cell),
                 (None, "value") => whole = Some(exported()?),
                 (None, name) => {
                     if let Some(name) = name.strip_prefix("value.") {
-                        fields.push(format!("{}:{}", cells::string(name), exported()?));
+                        fields.push((vec![name], exported()?));
                     }
                 }
                 (Some(key_name), name) => {
                     if name == key_name {
                         key = cell.trim();
                     }
-                    let json = column.json(cell)?;
-                    fields.push(format!("{}:{json}", cells::string(name)));
+                    fields.push((column.path(), column.json(cell)?));
                 }
             }
         }
         match (whole, fields.is_empty()) {
-            (Some(json), true) => Row::new(key, &json, expiry),
-            (None, false) => Row::new(key, &format!("{{{}}}", fields.join(",")), expiry),
+            (Some(json), true) => Row::new(key, &json, expiry, leased_until),
+            (None, false) => Row::new(key, &headings::object(&fields)?, expiry, leased_until),
             _ => Err("fill either `value` or the columns of its fields".to_owned()),
         }
     }

@@ -4,6 +4,7 @@ use anyhow::Error;
 use processing_unit::units::Json;
 use processing_unit::units::manifest::{FieldType, Manifest};
 use processing_unit::units::spaces::{Definition, Key, Space};
+use serde_json::Value;
 use uuid::Uuid;
 
 pub(crate) struct Rules {
@@ -29,6 +30,14 @@ impl Rules {
             None | Some(FieldType::Missing) => FieldType::Any,
             Some(known) => known,
         }
+    }
+
+    pub(super) fn schema(&self) -> &Value {
+        self.space
+            .definition
+            .schema
+            .as_ref()
+            .unwrap_or(&Value::Null)
     }
 
     /// Returns the key's hash.

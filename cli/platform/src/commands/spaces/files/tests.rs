@@ -19,7 +19,12 @@ fn read(bytes: &[u8], key: Option<&str>) -> anyhow::Result<Vec<Row>> {
 fn read_with(bytes: &[u8], options: &ReadOptions) -> anyhow::Result<Vec<Row>> {
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(&file, bytes)?;
-    let schema = json!({"properties": {"code": {"type": "string"}, "age": {"type": "integer"}}});
+    let schema = json!({"properties": {
+        "code": {"type": "string"},
+        "age": {"type": "integer"},
+        "paid": {"type": "boolean"},
+        "addr": {"properties": {"city": {"type": "string"}, "zip": {"type": "string"}}},
+    }});
     let rules = Rules::new(
         "people",
         &Definition {
@@ -137,6 +142,7 @@ fn an_export_has_no_formulas_and_is_read_back_exactly() {
                 .add(&Saved {
                     key: key.to_owned(),
                     value,
+                    leased_until: expires_at.clone(),
                     expires_at,
                 })
                 .expect("written");
@@ -152,6 +158,9 @@ fn an_export_has_no_formulas_and_is_read_back_exactly() {
             (rows[0].expiry, rows[5].expiry),
             (Expiry::Never, Expiry::AtMs(1_500))
         );
+        let delays =
+            [(0, 0), (5, 1_000), (5, 1_499)].map(|(at, now): (usize, i64)| rows[at].delay_ms(now));
+        assert_eq!(delays, [None, Some(499), None]);
         let rows: Vec<_> = rows
             .iter()
             .map(|row| (row.key.as_str(), row.value.as_str()))
@@ -200,5 +209,26 @@ fn a_totals_row_needs_a_decision() {
         };
         let rows = read_with(file, &options).expect("valid");
         assert_eq!((rows.len(), rows[0].value.as_str()), (count, first));
+    }
+}
+
+#[test]
+fn headings_and_booleans_follow_the_schema() {
+    let file = b"id;addr.city;paid;addr.zip;no.;word\nk;Bonn;WAHR;53111;1;WAHR";
+    assert_eq!(
+        read(file, Some("id")).expect("valid")[0].value.as_str(),
+        r#"{"id":"k","addr":{"city":"Bonn","zip":"53111"},"paid":true,"no.":1,"word":"WAHR"}"#
+    );
+    let saved_again = read(b"key;value.paid\nk;FALSCH", None).expect("valid");
+    assert_eq!(saved_again[0].value.as_str(), r#"{"paid":false}"#);
+    for (file, words) in [
+        ("id,Age\nk,1", "`Age` as `age`"),
+        ("id,addr.City\nk,Bonn", "`City` as `city`"),
+        ("id,addr,addr.city\nk,{},Bonn", "either `addr`"),
+    ] {
+        let error = read(file.as_bytes(), Some("id"))
+            .map(drop)
+            .expect_err(words);
+        assert!(error.to_string().contains(words), "{error}");
     }
 }

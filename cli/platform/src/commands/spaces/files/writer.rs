@@ -21,6 +21,8 @@ pub(crate) struct Saved {
     pub(crate) key: String,
     pub(crate) value: Json,
     pub(crate) expires_at: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) leased_until: Option<String>,
 }
 
 impl Saved {
@@ -38,6 +40,7 @@ pub(crate) struct Writer<W> {
     waiting: Option<BufWriter<File>>,
     columns: BTreeSet<String>,
     has_whole_values: bool,
+    has_delays: bool,
 }
 
 fn write_row(out: &mut impl Write, cells: &[String]) -> io::Result<()> {
@@ -63,6 +66,7 @@ impl<W: Write> Writer<W> {
             waiting: file.map(BufWriter::new),
             columns: BTreeSet::new(),
             has_whole_values: false,
+            has_delays: false,
         })
     }
 
@@ -71,6 +75,7 @@ impl<W: Write> Writer<W> {
         let Some(waiting) = &mut self.waiting else {
             return Ok(writeln!(self.out, "{line}")?);
         };
+        self.has_delays |= entry.leased_until.is_some();
         let new: Option<Vec<String>> = entry.fields().map(|fields| {
             fields
                 .into_keys()
@@ -95,6 +100,7 @@ impl<W: Write> Writer<W> {
             row.extend(self.columns.iter().map(|name| format!("value.{name}")));
             row.extend(self.has_whole_values.then(|| "value".to_owned()));
             row.push("expires_at".to_owned());
+            row.extend(self.has_delays.then(|| "leased_until".to_owned()));
             write_row(&mut self.out, &row)?;
             for line in BufReader::new(file).lines() {
                 let entry: Saved = serde_json::from_str(&line?)?;
@@ -114,6 +120,9 @@ impl<W: Write> Writer<W> {
                     row.push(String::new());
                 }
                 row.push(entry.expires_at.unwrap_or_default());
+                if self.has_delays {
+                    row.push(entry.leased_until.unwrap_or_default());
+                }
                 write_row(&mut self.out, &row)?;
             }
         }
