@@ -304,9 +304,12 @@ function stringifyExact(document) {
   return mark ? text.replace(new RegExp(`"${mark}([^"]+)"`, "g"), "$1") : text;
 }
 
-/** Throws if a unit's input has a number that JSON cannot hold, or an integer that JavaScript may have rounded. @param {unknown} input */
+/** Throws if a unit's input has a value that JSON cannot hold, or an integer that JavaScript may have rounded. @param {unknown} input */
 function checkNumbers(input, integerBits = 128) {
   JSON.stringify(input, (name, value) => {
+    if (value instanceof Set || value instanceof Map) {
+      throw errorOf("bad_request", `\`${name || "input"}\` is a Set or Map: pass an array or a plain object`);
+    }
     const size = typeof value === "number" ? Math.abs(value) : 0;
     const mayBeRounded = size > Number.MAX_SAFE_INTEGER && size < 2 ** integerBits && Number(size.toPrecision(15)) !== size;
     if (mayBeRounded || !Number.isFinite(size)) {

@@ -126,7 +126,10 @@ export interface Changes<Value = any> {
 }
 export interface WatchHandlers<Value = any> {
   onChanges(changes: Changes<Value>): void;
-  /** Called when the watch ends for good, such as with `not_found` for a dropped space. Without it, the client emits `error`. */
+  /**
+   * Called when the watch ends for good, such as with `not_found` for a dropped space, and with `unauthenticated` when it
+   * cannot resume until there is a valid token. Without it, the client emits `error`.
+   */
   onError?(error: SpacegridError): void;
 }
 export interface CopyOptions<Value = any> extends Pick<WatchHandlers, "onError"> {

@@ -126,16 +126,15 @@ class Batcher {
       const finish = (error, reply) => {
         clearTimeout(timer);
         clearTimeout(call.retry);
-        signal?.removeEventListener("abort", abort);
+        stopListening();
         call.queue?.delete(call);
         this.calls.delete(call);
         error ? reject(key ? call.doubt.resolve(error, key) : error) : resolve(reply);
       };
       /** @type {Call} */
       const call = { id, space: data.space, type, key, text, bytes, isWaiting: waitMs > 0, kind, attempt: 0, doubt: new Doubt(), finish };
-      const abort = () => finish(aborted(key));
       const timer = setTimeout(() => finish(timedOut(call)), timeoutMs);
-      signal?.addEventListener("abort", abort);
+      const stopListening = onAbort(signal, () => finish(aborted(key)));
       this.calls.add(call);
       batcher.enqueue(call);
       client._wake();
@@ -287,6 +286,32 @@ class Batcher {
 /** @type {WeakMap<Spacegrid, Batcher>} */
 const batchers = new WeakMap();
 
+/** @type {WeakMap<AbortSignal, Set<() => void>>} */
+const abortHandlers = new WeakMap();
+
+/** @this {AbortSignal} */
+function runAbortHandlers() {
+  abortHandlers.get(this)?.forEach((handler) => handler());
+}
+
+/**
+ * All calls share one listener on a signal, because Node.js warns of more than ten.
+ * @param {AbortSignal | undefined} signal @param {() => void} handler @returns {() => void} Removes the handler.
+ */
+function onAbort(signal, handler) {
+  if (!signal) {
+    return () => {};
+  }
+  const handlers = abortHandlers.get(signal) ?? new Set();
+  abortHandlers.set(signal, handlers.add(handler));
+  signal.addEventListener("abort", runAbortHandlers);
+  return () => {
+    if (handlers.delete(handler) && handlers.size === 0) {
+      signal.removeEventListener("abort", runAbortHandlers);
+    }
+  };
+}
+
 /** @param {string} [key] */
 function aborted(key) {
   return errorOf("aborted", "the client was closed, or the call was aborted", { key });
@@ -372,7 +397,19 @@ class RenewingLease {
   /** @type {HeldLease["release"]} */
   async release(options) {
     this._finish();
-    await (this._isEmptyLock && !options?.delayMs ? this._space.ack(this._entry) : this._space.release(this._entry, options));
+    try {
+      await (this._isEmptyLock && !options?.delayMs ? this._space.ack(this._entry) : this._space.release(this._entry, options));
+    } catch (error) {
+      if (/** @type {SpacegridError} */ (error).code === "bad_request") {
+        // Without any delay, a worker would repeat the mistake in a tight loop. If this fails too, the lease lapses.
+        await this._space.release(this._entry, { delayMs: Math.min(this._retryDelayMs, this._leaseMs) }).catch(() => {});
+      }
+      throw error;
+    }
+  }
+
+  get _retryDelayMs() {
+    return Math.min(1_000 * 2 ** (this.deliveries - 1), RETRY_DELAY_MS_MAX);
   }
 
   /** @param {number} sentAt @param {number} grantedMs */
@@ -460,8 +497,7 @@ async function runJob(job, handler, onError) {
     }
   } catch (error) {
     if (job.isHeld) {
-      const delayMs = Math.min(1_000 * 2 ** (job.deliveries - 1), RETRY_DELAY_MS_MAX);
-      await job.release({ delayMs }).catch((failure) => onError(failure, job.key));
+      await job.release({ delayMs: job._retryDelayMs }).catch((failure) => onError(failure, job.key));
     }
     onError(error, job.key);
   }
@@ -637,10 +673,15 @@ export class Space {
     }
     const id = newKey().replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
     const topic = { topic: "space", topic_id: id, space: this.name, prefix, where: where && { ...where }, from: from ?? undefined };
-    const onError = (/** @type {SpacegridError} */ error) => (handlers.onError ? handlers.onError(error) : client._emit("error", error));
+    const onError = (/** @type {SpacegridError} */ error) => {
+      stopListening();
+      handlers.onError ? handlers.onError(error) : client._emit("error", error);
+    };
+    let isRejectionReported = false;
     /** @param {string} type @param {any} data @param {Message} message */
     const onEvent = (type, data, message) => {
       const wasCurrent = subscription.isCurrent;
+      isRejectionReported = false;
       if (type === "space_ended") {
         subscription.close();
         onError(errorOf(data.code, data.message));
@@ -656,6 +697,18 @@ export class Space {
       }
     };
     const subscription = client._subscribe(topic, { onEvent, onError });
+    // The watch stays open, because a token function may yet return a valid token.
+    const stopListening = client.on("error", (error) => {
+      if ("code" in error && error.code === "unauthenticated" && !isRejectionReported) {
+        isRejectionReported = true;
+        handlers.onError?.(/** @type {SpacegridError} */ (error));
+      }
+    });
+    const close = subscription.close.bind(subscription);
+    subscription.close = () => {
+      stopListening();
+      close();
+    };
     // Only the first request, which may have left already, takes the cursor from the topic.
     topic.from = undefined;
     subscription.cursor = from ?? null;
@@ -695,10 +748,13 @@ export class Space {
           }
         },
         onError(error) {
-          if (isLoaded) {
-            options.onError ? options.onError(error) : client._emit("error", error);
-          } else {
+          if (!isLoaded) {
             fail(error);
+          } else if (options.onError) {
+            options.onError(error);
+          } else if (error.code !== "unauthenticated" || client.status === "open") {
+            // The client itself reports a rejected connection.
+            client._emit("error", error);
           }
         },
       });
@@ -712,7 +768,6 @@ export class Space {
       const endLoading = () => {
         isLoaded = true;
         clearTimeout(timer);
-        signal?.removeEventListener("abort", abort);
         listeners.forEach((stop) => stop());
       };
       const fail = (/** @type {Error} */ error) => {
@@ -725,9 +780,8 @@ export class Space {
       let timer = startTimer();
       const listeners = [
         client.on("status", ({ status }) => status === "closed" && abort()),
-        client.on("error", (error) => "code" in error && error.code === "unauthenticated" && fail(error)),
+        onAbort(signal, abort),
       ];
-      signal?.addEventListener("abort", abort);
     });
   }
 }

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Generic, Self, TypeVar
 
 from ._connection import LOG
 from ._entries import Batch, Entry
-from ._errors import Closed, Error, LeaseLost
+from ._errors import BadRequest, Closed, Error, LeaseLost
 from ._wire import Duration, seconds
 
 if TYPE_CHECKING:
@@ -85,12 +85,21 @@ class Lease(Generic[T]):
             await self._space.batch(batch)
 
     async def release(self, *, delay: Duration = 0) -> None:
-        """Returns the entry now. It can be taken again after `delay`."""
+        """Returns the entry now. It can be taken again after `delay`, or if that is rejected, as a failed job can."""
         if not seconds(delay) and self._is_empty_lock:
             await self.ack()
             return
         self._finish()
-        await self._space.release(self._entry, delay=delay)
+        try:
+            await self._space.release(self._entry, delay=delay)
+        except (BadRequest, ValueError):
+            # Without any delay, a worker would repeat the mistake in a tight loop. If this fails too, the lease lapses.
+            with contextlib.suppress(Error):
+                await self._space.release(self._entry, delay=min(self._retry_delay_s(), self._requested_s))
+            raise
+
+    def _retry_delay_s(self) -> int:
+        return min(1 << min(self.deliveries - 1, 32), RETRY_DELAY_MAX_S)
 
     def _finish(self) -> None:
         self.check()
@@ -173,7 +182,7 @@ class Lease(Generic[T]):
         delay_s = 0
         if isinstance(failure, Exception):
             LOG.error("the job %r of %s failed", self.key, self._space.name, exc_info=failure)
-            delay_s = min(1 << min(self.deliveries - 1, 32), RETRY_DELAY_MAX_S)
+            delay_s = self._retry_delay_s()
         try:
             if failure is None and not self._is_finished:
                 await self.ack()

@@ -254,6 +254,14 @@ class Spaces(Relayed):
                 space.work(handle, stop=stop)
             self.assertIsNotNone(space.read("job"))
 
+    async def test_a_release_with_a_rejected_delay_ends_the_lease(self) -> None:
+        space = self.create("brief", "--ttl=1h")
+        await space.write("job", {})
+        with self.assertRaises(spacegrid.BadRequest):
+            async with space.lock("job", lease=1800) as held:
+                await held.release(delay=7200)
+        self.assertIsNotNone(await space.take(key="job", wait=60))
+
     async def test_entries_batches_and_pages(self) -> None:
         space = self.create("things", "--index=n", "--ttl=1h")
         for value in [None, 2**100, Decimal("0.1234567890123456789012"), {"é": [1]}]:

@@ -66,6 +66,7 @@ fn lease_lost() -> Error {
 pub struct Lease<T = Value> {
     space: Space<T>,
     entry: Entry<T>,
+    length: Duration,
     /// A lock without a value is deleted when it is released.
     is_empty_lock: Arc<AtomicBool>,
     /// The entry's version after the holder's latest update.
@@ -141,13 +142,24 @@ impl<T> Lease<T> {
         self.release_after(Duration::ZERO).await
     }
 
-    /// Returns the entry now. It can be taken again after `delay`.
+    /// Returns the entry now. It can be taken again after `delay`, or if that is rejected, as a failed job can.
     pub async fn release_after(&self, delay: Duration) -> Result<(), Error> {
         self.finish()?;
         if self.is_empty_lock.load(Ordering::Relaxed) && delay.is_zero() {
             return self.space.ack(&self.entry).await;
         }
-        self.space.release_after(&self.entry, delay).await
+        let result = self.space.release_after(&self.entry, delay).await;
+        if result.as_ref().err().and_then(Error::code) == Some("bad_request") {
+            // Without any delay, a worker would repeat the mistake in a tight loop. If this fails too, the lease lapses.
+            let delay = self.retry_delay().min(self.length);
+            let _ = self.space.release_after(&self.entry, delay).await;
+        }
+        result
+    }
+
+    fn retry_delay(&self) -> Duration {
+        let seconds = 2_u64.saturating_pow(self.entry.deliveries.saturating_sub(1));
+        Duration::from_secs(seconds).min(RETRY_DELAY_MAX)
     }
 
     fn begin_update(&self, version: u64) -> Result<Options, Error> {
@@ -172,9 +184,7 @@ impl<T> Lease<T> {
         if has_succeeded {
             return self.ack().await;
         }
-        let seconds = 2_u64.saturating_pow(self.entry.deliveries.saturating_sub(1));
-        self.release_after(Duration::from_secs(seconds).min(RETRY_DELAY_MAX))
-            .await
+        self.release_after(self.retry_delay()).await
     }
 }
 
@@ -349,6 +359,7 @@ impl<T: DeserializeOwned> Space<T> {
             space: self.clone(),
             version: Mutex::new(entry.version),
             entry,
+            length,
             is_empty_lock,
             state,
             changes,

@@ -1,11 +1,11 @@
 /** Run by clients.rs, with the addresses of a closed port and of a gateway that has the space `tasks`. */
 import assert from "node:assert/strict";
-import { EventEmitter, once } from "node:events";
+import { EventEmitter, getEventListeners, once } from "node:events";
 import process from "node:process";
 import { WebSocket } from "ws";
 import "./client_faults.js";
 import "./client_routing.js";
-import { Spacegrid, trusted } from "./spacegrid.js";
+import { errorOf, Spacegrid, trusted } from "./spacegrid.js";
 import { Space } from "./spaces.js";
 
 /** The types of the messages sent. @type {string[]} */
@@ -111,6 +111,35 @@ assert.notEqual(await space.read("lazy"), null);
 await space.delete("lazy");
 await assert.rejects(space.lock("lock", function* () { yield; }), { code: "bad_request" });
 assert.equal((await grid.whoami()).user, "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69");
+
+for (const tags of [new Set([1]), new Map([[1, 2]])]) {
+  await assert.rejects(space.write("a", { tags }), { code: "bad_request", message: /`tags` is a Set or Map/ });
+}
+
+await space.write("brief", {}, { ttlMs: 3_600_000 });
+await assert.rejects(space.lock("brief", (held) => held.release({ delayMs: 7_200_000 }), { leaseMs: 1_800_000 }), { code: "bad_request" });
+assert.ok(await space.take({ key: "brief", waitMs: 60_000 }));
+
+const shared = new AbortController();
+const workers = ranks.slice(0, 16).map(() => space.work(() => {}, { prefix: "idle", signal: shared.signal }));
+assert.equal(getEventListeners(shared.signal, "abort").length, 1);
+shared.abort();
+await Promise.all(workers);
+assert.equal(getEventListeners(shared.signal, "abort").length, 0);
+
+const revocable = { ...identity };
+const reader = new Spacegrid({ url: process.argv[3], identity: revocable, WebSocket, deadlineMs: 60_000 });
+const stale = await new Space(reader, "tasks").liveCopy({ prefix: "late" }, {
+  onChange: () => events.emit("late"),
+  onError: (error) => events.emit(error.code),
+});
+revocable.query = () => Promise.reject(errorOf("unauthenticated", "the token is revoked"));
+reader._socket.terminate();
+await once(events, "unauthenticated");
+assert.equal(stale.isLive, false);
+revocable.query = identity.query;
+await Promise.all([once(events, "late"), space.write("late", 1)]);
+reader.close();
 
 const unfinished = space.take({ key: "never", waitMs: Infinity });
 grid.close();

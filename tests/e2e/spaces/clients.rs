@@ -130,6 +130,11 @@ async fn locks_and_workers(space: &Space) -> Result<(), Error> {
     third.release().await?;
     assert!(!space.delete("lock").await?);
 
+    let fourth = space.lock("lock", HOUR, HOUR).await?.expect("free");
+    assert_rejected(fourth.release_after(HOUR * 1_000_000).await, "bad_request");
+    let fifth = space.lock("lock", HOUR, TIMEOUT).await?.expect("released");
+    fifth.release().await?;
+
     space.write("video", &json!({})).await?;
     let mut copy = space.live_copy(&Filter::prefix("video")).await?;
     let take = Take::key("video");
