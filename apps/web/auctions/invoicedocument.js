@@ -21,7 +21,7 @@ const REASONS = {
 const PAID_WITH = { wallet: t("Paid from the wallet"), provider: t("Paid online"), deposit: t("Paid from the deposit"), recorded: t("Paid in full") };
 
 /** The credits and payments that lead from the total to the balance. @param {InvoicePage} page */
-function balancePairs({ invoice, payments = [], from_deposit: deposit, carried_over: carried, goodwill }) {
+function balancePairs({ invoice, payments = [], from_deposit: deposit, carried_over: carried, goodwill, refund_pending: pending }) {
   const { lines, total: all, state, due, credited = [], prepaid, refund_due: refundDue, paid_with: paidWith } = invoice;
   const cancelled = sum(lines.filter((line) => credited.includes(line.lot)).map((line) => line.cost.total));
   const recorded = payments.map(({ at, amount, method, reference, is_reversal: isReversal }) => {
@@ -44,6 +44,7 @@ function balancePairs({ invoice, payments = [], from_deposit: deposit, carried_o
     isRestPaid ? pair(PAID_WITH[paidWith], money(negated(rest))) : null,
     hasBalance ? pair(t("Balance due"), money(due), "cost-total") : null,
     refundDue ? pair(t("Refund due"), money(refundDue), "cost-total") : null,
+    pending ? pair(t("Your refund is on its way"), money(pending), "cost-total") : null,
   ];
 }
 

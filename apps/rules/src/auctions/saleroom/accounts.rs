@@ -125,6 +125,15 @@ pub(super) struct Charge {
     pub(super) review: Review,
 }
 
+impl Charge {
+    /// The sum of the refunds that the provider has not sent yet.
+    pub(super) fn refund_pending(&self) -> i64 {
+        let refunds = self.refunds.values();
+        let pending = refunds.filter(|it| it.stage != RefundStage::Sent);
+        pending.map(|it| it.minor).sum()
+    }
+}
+
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Refund {
     pub(super) minor: i64,

@@ -349,7 +349,12 @@ impl Sale {
         let is_open = invoice.state == InvoiceState::Open;
         let if_positive = |minor| (minor > 0).then(|| self.money(minor));
         let ends = invoice.lines.iter().map(|line| self.lot(line.lot).ends_at);
+        let charges = self.charges.iter().filter(|(id, charge)| {
+            charge.invoice == Some(invoice.number)
+                || stored.prepayments.deposit_charge == Some(**id)
+        });
         InvoicePage {
+            refund_pending: if_positive(charges.map(|(_, it)| it.refund_pending()).sum::<i64>()),
             supplied_at: ends.max().map(Into::into),
             sellers: original.sellers.clone(),
             tax_note: tax_note.clone(),

@@ -115,6 +115,10 @@ impl Sale {
             self.open_invoices(paddle) > 0
                 || self.has_binding_bids(paddle)
                 || self.invoice_with_refund_due(paddle).is_some()
+                || self
+                    .charges
+                    .values()
+                    .any(|it| it.paddle == paddle && it.refund_pending() > 0)
         };
         account.is_some_and(|number| self.is_open_account(self.consignor(number)))
             || (is_seller && self.lots.iter().map(|lot| &**lot).any(is_unpaid))

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::recorded_payments::{refund, sale_with_invoice, wait_four_weeks};
 use super::room::{HOST, MANAGER, Room, SELLER, billing, cents};
+use super::sellers::obligations;
 use crate::declared::test_grid::{money, user};
 
 /// The total of one lot's invoice, in cents.
@@ -85,7 +86,11 @@ fn an_online_payment_still_counts_after_a_reversal_and_goes_back_the_way_it_came
     );
     assert_eq!(status(&mut room, 3), json!(["open", 10_000, 0]));
     room.run(HOST, "Credit", json!({"number": 3}));
+    assert_eq!(cents(&room.invoice(3)["refund_pending"]), TOTAL - 10_000);
+    assert_ne!(obligations(&mut room, 1), json!([]), "erasure waits");
     room.finish_provider_job("Refund", TaskResult::Paid);
+    assert!(room.invoice(3)["refund_pending"].is_null());
+    assert_eq!(obligations(&mut room, 1), json!([]));
     assert_eq!(
         (room.cash, room.balance(1), books(&room)),
         (0, 50_000, [0; 4])

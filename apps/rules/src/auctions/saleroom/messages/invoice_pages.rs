@@ -74,6 +74,9 @@ pub struct InvoicePage {
     /// The refunds at the auction house's cost, which are not due again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goodwill: Option<Money>,
+    /// The refunds of online payments that the payment provider has not sent yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refund_pending: Option<Money>,
     /// The payments and refunds that the staff recorded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub payments: Vec<RecordedPayment>,
