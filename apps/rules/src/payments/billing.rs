@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::common::named::text_in_json;
 
 /// A way to pay that the staff records by hand.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentMethod {
     /// A bank transfer.

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::accounts::{Consignor, StoredStatement, paid_back};
+use super::accounts::{Consignor, StoredStatement, paid_back, reversed_method};
 use super::checks::{self, CODE_BYTES_MAX, amount, batch_size, require};
 use super::cost::LotRates;
 use super::lot_state::Lot;
@@ -24,7 +24,7 @@ use super::messages::{
 use super::notifications::check_queues;
 use super::state::{Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::fold_code;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -336,7 +336,7 @@ impl Sale {
     ) -> Result<ConsignorNumbers, Rejection> {
         batch_size("payouts", request.payouts.len())?;
         checks::text("reference", request.reference.as_ref(), CODE_BYTES_MAX)?;
-        let mut consignors = Vec::new();
+        let (mut consignors, mut methods) = (Vec::new(), Vec::new());
         for (index, payout) in request.payouts.iter().enumerate() {
             let number = self.find_code(&payout.code)?;
             let field = format!("payouts[{index}].amount");
@@ -349,7 +349,12 @@ impl Sale {
             let range = account
                 .bookable(request)
                 .or_else(|rule| checks::invalid(&field, rule))?;
-            amount(&field, (payout.amount, self.terms.currency), range)?;
+            let minor = amount(&field, (payout.amount, self.terms.currency), range)?;
+            let mut method = request.method;
+            if request.is_reversal && context.feature_level() >= LEVEL_RECOVERY {
+                method = reversed_method(&account.payouts, request.is_repayment, minor, method)?;
+            }
+            methods.push(method);
             consignors.push(number);
         }
         check_queues(context)?;
@@ -361,12 +366,8 @@ impl Sale {
             true => Some(CorrectionKind::PayoutReversal),
             false => request.is_repayment.then_some(CorrectionKind::Repayment),
         };
-        for (&consignor, payout) in consignors.iter().zip(&request.payouts) {
-            let (at, amount, method) = (
-                context.now().into(),
-                self.money(sign * payout.amount.minor),
-                request.method,
-            );
+        for ((&consignor, payout), method) in consignors.iter().zip(&request.payouts).zip(methods) {
+            let (at, amount) = (context.now().into(), self.money(sign * payout.amount.minor));
             let number = self.change_consignor(consignor, |account| {
                 let reference = request.reference.clone();
                 account.balance -= amount.minor;

@@ -3,7 +3,7 @@
 //! A recorded payment is not verified by a provider. It must never become money in a wallet, which could be withdrawn at the provider:
 //! its refunds are recorded by hand too, and its proceeds go to the payout list.
 
-use super::accounts::{OnlinePayment, StoredInvoice, paid_back};
+use super::accounts::{OnlinePayment, StoredInvoice, paid_back, reversed_method};
 use super::checks::{self, CODE_BYTES_MAX, amount, require};
 use super::corrections::MOVE_MS_MAX;
 use super::invoices::total_of;
@@ -16,6 +16,7 @@ use crate::accounts::person::messages::MailKind;
 use crate::feature_level::{LEVEL_RECOVERY, LEVEL_REPAIRS};
 use crate::ids::UserId;
 use crate::messages::Context;
+use crate::payments::billing::PaymentMethod;
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::Movement;
 
@@ -82,6 +83,33 @@ fn goodwill_change(context: Context, stored: &StoredInvoice, request: &RecordPay
 }
 
 impl Sale {
+    /// The method under which a valid request is booked.
+    fn booked_method(
+        &self,
+        context: Context,
+        request: &RecordPayment,
+    ) -> Result<PaymentMethod, Rejection> {
+        if !request.is_reversal || context.feature_level() < LEVEL_RECOVERY {
+            return Ok(request.method);
+        }
+        let stored = self.stored_invoice(request.number);
+        let mut log = Vec::new();
+        // Money that was carried over was booked on another of the buyer's invoices.
+        if !request.is_refund && stored.prepayments.carried_over() > 0 {
+            let numbers = self.bidder(stored.invoice.paddle).invoices.iter();
+            for &number in numbers.filter(|it| **it != request.number) {
+                log.extend_from_slice(&self.stored_invoice(number).prepayments.log);
+            }
+        }
+        log.extend_from_slice(&stored.prepayments.log);
+        reversed_method(
+            &log,
+            request.is_refund,
+            request.amount.minor,
+            request.method,
+        )
+    }
+
     pub(super) fn record_payment(
         &mut self,
         context: Context,
@@ -94,6 +122,7 @@ impl Sale {
         let is_open = stored.invoice.state == InvoiceState::Open;
         let max = amount_max(context, stored, &request)?;
         let minor = amount("amount", (request.amount, self.terms.currency), 1..=max)?;
+        let method = self.booked_method(context, &request)?;
         let is_reversal = request.is_reversal;
         let is_outgoing = request.is_refund != request.is_reversal;
         let goodwill = goodwill_change(context, stored, &request);
@@ -112,7 +141,7 @@ impl Sale {
             at: context.now().into(),
             by,
             amount: self.money(signed),
-            method: request.method,
+            method,
             reference: request.reference,
             is_reversal,
             is_goodwill: goodwill != 0,

@@ -48,10 +48,10 @@ impl WalletSpace {
             let wallet = self
                 .find_person(user)
                 .and_then(|person| person.wallets.get(&money.currency));
-            let recorded = wallet.map_or(0, |wallet| wallet.withdrawn_by_hand);
-            if recorded < money.minor || !self.has_room(user, money) {
+            let recorded = wallet.and_then(|wallet| wallet.withdrawn_by_hand.get(&command.method));
+            if recorded.copied().unwrap_or(0) < money.minor || !self.has_room(user, money) {
                 return Err(invalid(
-                    "money: at most the recorded withdrawals, and no more than the wallet can hold",
+                    "money: at most the withdrawals recorded with this method, and no more than the wallet can hold",
                 ));
             }
             (
@@ -65,7 +65,8 @@ impl WalletSpace {
         };
         let wallets = &mut self.person_mut(user).wallets;
         let wallet = wallets.entry(money.currency).or_default();
-        wallet.withdrawn_by_hand = wallet.withdrawn_by_hand.saturating_add(minor);
+        let withdrawn = wallet.withdrawn_by_hand.entry(command.method).or_default();
+        *withdrawn = withdrawn.saturating_add(minor);
         let movement_id = context.mint_id();
         let booking = Booking {
             with: Some(by),

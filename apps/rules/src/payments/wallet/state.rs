@@ -15,6 +15,7 @@ use crate::common::named::{Named, is_default};
 use crate::common::slots::{Entities, SlotState};
 use crate::ids::{HoldId, UserId};
 use crate::money::{Currency, Money};
+use crate::payments::billing::PaymentMethod;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WalletSlot {
@@ -65,9 +66,9 @@ pub(super) struct Wallet {
     /// Reversed proceeds that the balance did not cover. Since feature level 20.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) owed: i64,
-    /// The sum of the withdrawals that were recorded by hand, which limits their reversals.
+    /// For each method, the sum of the withdrawals that were recorded by hand, which limits their reversals.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(super) withdrawn_by_hand: i64,
+    pub(super) withdrawn_by_hand: BTreeMap<PaymentMethod, i64>,
 }
 
 /// A recent movement, about 70 bytes.

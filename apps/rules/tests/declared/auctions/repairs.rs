@@ -199,7 +199,11 @@ fn record_at_random(room: &mut Room, dice: &mut Dice, invoice: &Value, book: &mu
     let fields = json!({"number": invoice["number"], "amount": money(minor), "method": method,
         "is_refund": is_refund, "is_reversal": is_reversal});
     if room.try_run(by, "RecordPayment", fields).is_ok() {
-        let till = book.entry(json!([user(by), method]).to_string());
+        let page = room.query(HOST, "Invoice", json!({"number": invoice["number"]}));
+        let entries = page["payments"].as_array().expect("a list");
+        let booked = &entries.last().expect("an entry")["method"];
+        assert!(is_reversal || *booked == method);
+        let till = book.entry(json!([user(by), booked]).to_string());
         *till.or_default() += if is_refund == is_reversal {
             minor
         } else {

@@ -203,3 +203,33 @@ fn a_full_payment_list_rejects_reversals_but_accepts_the_final_payment() {
     }
     room.check_settled();
 }
+
+#[test]
+fn a_counter_entry_has_the_method_of_its_booking_but_a_refund_has_any() {
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
+    let by_cheque = |mut fields: Value| {
+        fields["method"] = json!("cheque");
+        fields
+    };
+    room.run(HOST, "RecordPayment", payment(1, 1_000));
+    room.transfer(1, 2_000);
+    let both = room.try_run(HOST, "RecordPayment", reversed(payment(1, 3_000)));
+    assert_eq!(both, Err("bad_request"));
+    for fields in [
+        by_cheque(reversed(payment(1, 1_000))),
+        by_cheque(refund(1, 500)),
+        reversed(refund(1, 500)),
+        reversed(payment(1, 1_000)),
+    ] {
+        room.run(HOST, "RecordPayment", fields);
+    }
+    let entries = room.invoice(1)["payments"].take();
+    for (place, method) in [
+        (2, "cash"),
+        (3, "cheque"),
+        (4, "cheque"),
+        (5, "bank_transfer"),
+    ] {
+        assert_eq!(entries[place]["method"], method);
+    }
+}

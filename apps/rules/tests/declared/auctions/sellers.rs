@@ -139,6 +139,9 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
     let book = |room: &mut Room, minor, flags: &[&str]| {
         let mut fields = payout("C1", minor);
         flags.iter().for_each(|flag| fields[*flag] = json!(true));
+        if !flags.contains(&"is_reversal") {
+            fields["method"] = json!("cash");
+        }
         let done = room.try_run(HOST, "MarkSellersPaid", fields);
         room.deliver_all();
         done.map(|_| due(room, 1))
@@ -155,6 +158,8 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
     assert_eq!(book(&mut room, 8_000, &reversal), Ok(json!("80.00")));
     assert_eq!(room.ledger_sum(Account::Bank), 0);
     assert_eq!(room.last_correction()["kind"], "payout_reversal");
+    let page = room.query(HOST, "Consignors", json!({}));
+    assert_eq!(page["consignors"][0]["payouts"][1]["method"], "cash");
     assert_eq!(
         room.consignor_mails().pop(),
         Some((1, MailKind::PayoutCorrected))

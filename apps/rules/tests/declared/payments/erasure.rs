@@ -39,6 +39,12 @@ fn erasure_waits_for_a_payout_and_later_transfers_are_returned() {
         let reply = grid.submit_as(manager, payout(minor, is_reversal).into());
         assert_eq!(reply.is_ok(), is_accepted, "{minor}: {reply:?}");
     }
+    let as_cheque = RecordWithdrawal {
+        method: PaymentMethod::Cheque,
+        ..payout(100, true)
+    };
+    grid.submit_as(manager, as_cheque.into())
+        .expect_err("it was cash");
     grid.submit(ann, erase.into()).expect("erased");
     grid.transfer(ben, ann, 200).expect("sent");
     grid.deliver_all();
