@@ -193,7 +193,7 @@ const BY_RULE = [
   [/^who: this house sends nothing to phones/, t("We do not send codes by text message. Please use an email address.")],
   [/^mail: that of an account/, t("Please change your email address in your account.")],
   [/^this link is not whole/, CHECK_LINK],
-  [/^number: (?!an invoice that is paid)/, t("You can no longer correct this invoice yourself. Please contact support.")],
+  [/^number: (?!this is not a paid invoice)/, t("You can no longer correct this invoice yourself. Please contact support.")],
   [/^nobody gives their own money back/, t("You cannot refund your own order. Please ask a colleague.")],
 ];
 

@@ -39,6 +39,7 @@ const KINDS = {
   note_reversal: t("Handover or dispute removed"),
   repayment: t("Repayment recorded"),
   payout_reversal: t("Counter-entry"),
+  cancellation: t("Cancelled"),
 };
 
 /** @param {Correction} correction */

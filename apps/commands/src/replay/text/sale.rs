@@ -188,6 +188,7 @@ impl SaleText {
             ),
             CorrectionKind::Offer => "offers it to its best bidder".to_owned(),
             CorrectionKind::Postponement => "postpones the sale".to_owned(),
+            CorrectionKind::Cancellation => "cancels the sale".to_owned(),
             CorrectionKind::Issuer => "corrects the issuer".to_owned(),
             CorrectionKind::Bank => "changes the bank account".to_owned(),
             CorrectionKind::Consignor => format!("changes the terms of consignor {number}"),

@@ -16,7 +16,7 @@ use super::notifications::check_queues;
 use super::sizes::lot_bytes;
 use super::state::{Sale, Timer};
 use super::words::{extra_words_of_lot, words_of_lot};
-use crate::feature_level::LEVEL_CONSIGNMENT;
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_RECOVERY};
 use crate::ids::UserId;
 use crate::messages::Context;
 
@@ -349,14 +349,17 @@ impl Sale {
     }
 
     /// The lots are withdrawn by their own timers, since there may be thousands.
-    pub(super) fn cancel(&mut self, context: Context) -> Result<(), Rejection> {
+    pub(super) fn cancel(&mut self, context: Context, by: UserId) -> Result<(), Rejection> {
         if self.is_over() {
             return Err(Rejection::SaleNotOpen {});
         }
-        self.is_cancelled = true;
+        let was_cancelled = std::mem::replace(&mut self.is_cancelled, true);
         if self.stage == SaleStage::Draft {
             self.erase_consignors(context);
             return Ok(());
+        }
+        if !was_cancelled && context.feature_level() >= LEVEL_RECOVERY {
+            self.log(context, by, CorrectionKind::Cancellation, None);
         }
         self.timers
             .retain(|(_, timer)| !matches!(timer, Timer::EndingSoon(..) | Timer::Draw));

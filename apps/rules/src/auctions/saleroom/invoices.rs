@@ -417,7 +417,9 @@ impl Sale {
         checks::text("tracking", request.tracking.as_ref(), LINE_BYTES_MAX)?;
         let invoice = &self.find_invoice(number)?.invoice;
         if invoice.state != InvoiceState::Paid {
-            return invalid("number", "an invoice that is paid");
+            let rule =
+                "this is not a paid invoice; hand over its lots or add a note only after payment";
+            return invalid("number", rule);
         }
         check_queues(context)?;
         if request.is_disputed {

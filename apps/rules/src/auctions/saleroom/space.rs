@@ -338,7 +338,7 @@ impl Sale {
                 .map(|()| head(self)),
             SetLots(set) => self.set_lots(context, by.user, set.lots).map(Done::Lots),
             Publish(_) => self.publish(context).map(|()| head(self)),
-            Cancel(_) => self.cancel(context).map(|()| head(self)),
+            Cancel(_) => self.cancel(context, by.user).map(|()| head(self)),
             RunLot(request) => self
                 .run_lot(context, request)
                 .map(|()| lot(self, request.lot)),

@@ -124,6 +124,9 @@ fn a_deposit_that_secured_bids_completes_a_recorded_payment_when_the_sale_ends()
         room.transfer(1, paid);
         assert_eq!(room.documents()[0]["state"], "open");
         room.run(HOST, "Cancel", json!({}));
+        let logged = room.last_correction();
+        assert_eq!(logged["kind"], "cancellation");
+        assert_eq!(logged["by"], json!(user(HOST)));
         room.deliver_all();
         assert_eq!(room.documents()[0]["state"], state);
         assert_eq!(room.deposit(1), deposit);

@@ -160,6 +160,10 @@ fn a_deposit_is_taken_off_an_invoice_and_returned() {
 fn a_handover_keeps_a_reopened_invoice_from_lapsing_until_its_note_is_removed() {
     let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     let note = |flag: &str| json!({"number": 1, flag: true});
+    assert_eq!(
+        room.try_run(HOST, "Note", note("is_handed_over")),
+        Err("bad_request")
+    );
     room.transfer(1, TOTAL);
     for fields in [
         json!({"number": 1}),

@@ -82,6 +82,8 @@ pub enum CorrectionKind {
     Repayment,
     /// A consignor's payout or repayment was reversed.
     PayoutReversal,
+    /// The sale was cancelled.
+    Cancellation,
 }
 
 /// An entry in a sale's log of corrections. It has no confidential values, such as a reserve or a maximum.
