@@ -163,6 +163,9 @@ pub struct WriterView {
     pub fence: CheckpointComparisons,
     /// Why the last attempt failed.
     pub last_error: Option<String>,
+    /// The category of `last_error`.
+    #[serde(rename = "trouble")]
+    pub error_kind: Option<String>,
     /// Whether the writer needs an operator's intervention.
     pub stuck: bool,
 }

@@ -22,6 +22,9 @@ pub struct Writers {
     /// Whether every partition has a healthy writer, busy or idle.
     #[serde(rename = "all_run")]
     pub all_healthy: bool,
+    /// Whether the database is further behind than a partition's log reaches.
+    #[serde(skip)]
+    pub needs_resync: bool,
     /// The summed checkpoint comparisons of the current writers.
     #[serde(skip)]
     pub fence: CheckpointComparisons,
@@ -44,6 +47,8 @@ impl Writers {
             behind_ms: active().map(|writer| writer.behind_ms).max().unwrap_or(0),
             behind_entries: active().filter_map(|writer| writer.behind_entries).sum(),
             all_healthy: writers.iter().filter(|writer| writer.is_healthy()).count() >= partitions,
+            needs_resync: active()
+                .any(|writer| writer.error_kind.as_deref() == Some("resync_needed")),
             fence: CheckpointComparisons {
                 equal: sum(|fence| fence.equal),
                 ahead: sum(|fence| fence.ahead),
@@ -71,6 +76,11 @@ impl Writers {
     /// A warning for readers of the database, if its data may be stale.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
+        if self.needs_resync {
+            let text = "the database is empty or older than the grid's log, so any data may be \
+                        missing; fill it with `grid pump resync --repair`";
+            return Some(text.to_owned());
+        }
         if !self.all_healthy {
             let text = "not every partition is being written just now, so the latest changes may be \
                         missing; see `grid pump status`";
@@ -108,5 +118,7 @@ mod tests {
         let opening = warned(&[writer(0, Some(1)), writer(0, None)]);
         assert!(opening.contains("not every partition"), "{opening}");
         assert_eq!(warned(&[writer(0, Some(1))]), opening, "one has no leader");
+        let stuck = serde_json::from_str(r#"{"active": true, "trouble": "resync_needed"}"#);
+        assert!(warned(&[stuck.expect("a writer")]).contains("resync --repair"));
     }
 }

@@ -251,7 +251,8 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     .await;
     grid.stop().await;
 
-    printed(&path("new"), &["backup", "restore", &backup, "--nodes=1"]);
+    let advice = printed(&path("new"), &["backup", "restore", &backup, "--nodes=1"]);
+    assert!(advice.contains("`grid pump resync --repair`"), "{advice}");
     let grid = up("new", &new_sql.url);
     grid.run(&["pump", "resync", "--repair"]).done();
     copy_packs(&old_sql.url, &new_sql.url).await;

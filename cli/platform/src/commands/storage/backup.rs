@@ -137,7 +137,7 @@ pub(crate) async fn run(
             output.result(&restored, || {
                 format!(
                     "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
-                     `grid --data-dir {} up`\n{}\n\n{}",
+                     `grid --data-dir {} up`\n{DATABASE_HINT}\n{}\n\n{}",
                     losses_text(restored.salvage.as_ref()),
                     restored.grid_id,
                     restored.nodes,
@@ -151,6 +151,10 @@ pub(crate) async fn run(
         }
     }
 }
+
+/// A backup has no SQL tables, and its log does not reach back to fill them.
+const DATABASE_HINT: &str = "Give it a database of its own. Reports from an empty or older one lack data until you run \
+                             `grid pump resync --repair`";
 
 /// A new directory name for a decrypted backup.
 fn scratch_name() -> anyhow::Result<String> {
