@@ -112,10 +112,24 @@ fn hold_finding(grid: &Grid) -> Option<Value> {
         .cloned()
 }
 
+async fn wait_for_hold(grid: &Grid, hold: Option<&str>) {
+    wait_for("the status has the expected hold", async || {
+        let status = grid.run(&["status"]);
+        (status.code == 0 && status.json["hold"].as_str() == hold).then_some(())
+    })
+    .await;
+}
+
 /// `PAYER`'s partition ran a job before the restore and has none open. Another partition never had one.
 async fn payments_wait_for_the_release(grid: &Grid) {
-    assert_eq!(grid.ready["hold"], "restored");
-    assert_eq!(grid.run(&["status"]).done()["hold"], "restored");
+    // `grid up` gives up on a slow status, so a slow start may omit the hold.
+    let was_slow = grid.ready["started_in_ms"].as_u64() >= Some(5_000);
+    assert!(
+        grid.ready["hold"] == "restored" || was_slow,
+        "{}",
+        grid.ready
+    );
+    wait_for_hold(grid, Some("restored")).await;
     assert_eq!(
         hold_finding(grid).expect("a finding")["severity"],
         "warning"
@@ -136,7 +150,7 @@ async fn payments_wait_for_the_release(grid: &Grid) {
 
     assert!(grid.run(&["outbox", "release"]).done()["partitions"].as_u64() > Some(0));
     assert_eq!(hold_finding(grid), None);
-    assert!(grid.run(&["status"]).done()["hold"].is_null());
+    wait_for_hold(grid, None).await;
     assert_eq!(grid.run(&["outbox", "release"]).done()["partitions"], 0);
     pay_in(grid, PAYER).await;
     wait_for("the held payment has its page", async || {
@@ -162,7 +176,7 @@ async fn the_lost_payout_is_booked(grid: &Grid) {
 /// The copy has production's provider, and its commands get production's database URL.
 async fn a_staging_copy_pays_by_itself(copy: &Grid, production: &Grid, url: &str) {
     assert_eq!(copy.ready["hold"], "staging");
-    assert_eq!(copy.run(&["status"]).done()["hold"], "staging");
+    wait_for_hold(copy, Some("staging")).await;
     let database = format!("--database-url={url}");
     assert_eq!(copy.get("/health", person(1)).await["staging"], true);
     let ticket_key = async |grid: &Grid| grid.get("/v1/ticket-key", person(PAYER)).await;

@@ -112,11 +112,15 @@ fn kill_all(grid: Grid) {
     }
 }
 
-/// A session takes the pump's name once the restore has found no pump and waits.
+/// A session takes the pump's name once the restore has found no pump. A lock holds the restore at its check of the
+/// archive keys, which comes between its two checks for pumps.
 async fn a_reconnecting_pump_stops_the_restore(url: &str, data_dir: &Path, keys: &Path) {
-    const IS_WAITING: &str = "SELECT EXISTS (SELECT FROM pg_stat_activity
-        WHERE datname = current_database() AND state = 'idle' AND state_change < now() - interval '1 second')";
+    const IS_WAITING: &str = "SELECT EXISTS (SELECT FROM pg_locks
+        WHERE relation = 'log_snapshot_chunks'::regclass AND mode = 'AccessShareLock' AND NOT granted)";
     let mut pump = PgConnection::connect(url).await.expect("a connection");
+    let mut blocker = PgConnection::connect(url).await.expect("a connection");
+    let lock = sqlx::raw_sql("BEGIN; LOCK TABLE log_snapshot_chunks");
+    lock.execute(&mut blocker).await.expect("locked");
     let arguments = [
         format!("--data-dir={}", data_dir.display()),
         "restore".to_owned(),
@@ -136,6 +140,7 @@ async fn a_reconnecting_pump_stops_the_restore(url: &str, data_dir: &Path, keys:
     .await;
     let rename = sqlx::query("SET application_name = 'spacegrid-pump'");
     rename.execute(&mut pump).await.expect("renamed");
+    blocker.close().await.expect("unlocked");
     let refused = restoring.await.expect("no panic");
     assert_eq!(refused.json["error"]["code"], "grid_running", "{refused:?}");
     assert!(!data_dir.join("node-1").exists());
