@@ -122,8 +122,8 @@ async fn wait_for_hold(grid: &Grid, hold: Option<&str>) {
 
 /// `PAYER`'s partition ran a job before the restore and has none open. Another partition never had one.
 async fn payments_wait_for_the_release(grid: &Grid) {
-    // `grid up` gives up on a slow status, so a slow start may omit the hold.
-    let was_slow = grid.ready["started_in_ms"].as_u64() >= Some(5_000);
+    // A node's status times out after two seconds, so a slow start may omit the hold.
+    let was_slow = grid.ready["started_in_ms"].as_u64() >= Some(2_000);
     assert!(
         grid.ready["hold"] == "restored" || was_slow,
         "{}",
