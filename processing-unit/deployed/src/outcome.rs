@@ -6,8 +6,8 @@ use crate::json::Json;
 
 // A released reply holds only the text of its reason, and is hashed. So this file both writes and recognises these texts.
 const INDEX_FILLING: &str = "is still being filled: try again later";
-const INDEX_MIGRATING: &str =
-    "waits until its rows are migrated: try again later. `grid unit logs` names any that fail";
+const INDEX_MIGRATING: &str = "waits until its rows are migrated: try again later. `grid unit logs` names any that fail: \
+    correct them with `grid unit repair` and run `grid unit retry`, or deploy a corrected migration";
 
 /// The result of a handler. Only [`Self::Done`] changes state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

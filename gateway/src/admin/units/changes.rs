@@ -91,6 +91,9 @@ pub(super) fn check_breaks(
         .map(|one| format!("--allow {}", one.class.name()))
         .collect();
     let advice = match unwaived.iter().all(|one| one.is_waived(true, &[])) {
+        true if unwaived.iter().any(|one| one.class == Class::Index) => {
+            "fix it, since --allow accepts no rename of an indexed field".to_owned()
+        }
         true => format!(
             "fix it, or repeat with {} (--force allows all)",
             Vec::from_iter(flags).join(" ")

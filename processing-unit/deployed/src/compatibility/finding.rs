@@ -19,10 +19,12 @@ pub enum Class {
     Access,
     /// Every entity of a type would get another key, so this is never accepted.
     Grouping,
+    /// An index may disagree with handlers about stored values. Only `force` accepts this.
+    Index,
 }
 
 impl Class {
-    /// The classes that a deployer may accept.
+    /// The classes that a deployer may accept by name.
     pub const WAIVABLE: [Self; 4] = [Self::Data, Self::Tasks, Self::Api, Self::Access];
 
     /// The name in flags and requests.
@@ -34,6 +36,7 @@ impl Class {
             Self::Api => "api",
             Self::Access => "access",
             Self::Grouping => "grouping",
+            Self::Index => "index",
         }
     }
 
@@ -78,7 +81,11 @@ impl Break {
     /// Whether the deployer has accepted the finding, with all others (`force`) or by its class.
     #[must_use]
     pub fn is_waived(&self, force: bool, allowed: &[Class]) -> bool {
-        Class::WAIVABLE.contains(&self.class) && (force || allowed.contains(&self.class))
+        match self.class {
+            Class::Grouping => false,
+            Class::Index => force,
+            class => force || allowed.contains(&class),
+        }
     }
 
     pub(super) fn within(self, place: &str) -> Self {

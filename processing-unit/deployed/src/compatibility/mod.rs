@@ -9,6 +9,7 @@ mod schema;
 use serde_json::Value;
 
 use crate::interface::{Audience, Item, Kind, Role};
+use crate::manifest::schema::{property, subschemas};
 use crate::manifest::{EntityManifest, ItemManifest, Manifest};
 use crate::spaces::Definition;
 pub use crate::validation::check_value;
@@ -35,6 +36,7 @@ pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<Break> {
                 "the state version changes from {from} to {to}, but a migration is missing"
             ))],
         };
+        found.extend(index_breaks(before, after));
         let items = before.items.iter();
         found.extend(items.flat_map(|item| item_breaks(item, before, after)));
         found
@@ -183,6 +185,48 @@ fn state_breaks(old: &EntityManifest, new: &EntityManifest, steps: &[&ItemManife
         )))
     };
     old.views().filter_map(check).collect()
+}
+
+/// Handlers may read a renamed field through a serde alias, which no schema shows. An index would miss the stored values.
+fn index_breaks(old: &EntityManifest, new: &EntityManifest) -> Vec<Break> {
+    let steps = migrations(new, old.state_version, new.state_version).unwrap_or_default();
+    let check = |one: &ItemManifest| {
+        let (index, collection) = (one.item.index.as_ref()?, one.item.collection.as_deref());
+        if converts(&steps, collection) {
+            return None;
+        }
+        let (before, after) = (old.row_schema(collection)?, new.row_schema(collection)?);
+        let mut fields = index.fields.iter();
+        let (from, to) = fields.find_map(|field| possible_rename(before, after, &field.path))?;
+        Some(Class::Index.because(format!(
+            "index `{}`: if `{to}` replaces `{from}`, stored values are missing or misplaced in it, even with a serde alias: \
+             add a migration, or keep the stored name with `#[serde(rename = \"{from}\")]`",
+            one.item.name
+        )))
+    };
+    new.items.iter().filter_map(check).collect()
+}
+
+/// A removed field and a new field of the same object, where the new one is part of the dotted `path`.
+fn possible_rename<'a>(old: &'a Value, new: &Value, path: &'a str) -> Option<(&'a str, &'a str)> {
+    let (mut before, mut after) = (old, new);
+    for name in path.split('.') {
+        let (stored, declared) = (field_names(old, before), field_names(new, after));
+        if !stored.contains(&name) {
+            let removed = stored.into_iter().find(|field| !declared.contains(field))?;
+            return Some((removed, name));
+        }
+        (before, after) = (property(old, before, name)?, property(new, after, name)?);
+    }
+    None
+}
+
+fn field_names<'a>(root: &'a Value, object: &'a Value) -> Vec<&'a str> {
+    let variants = subschemas(root, object).into_iter().flatten();
+    variants
+        .filter_map(|one| one["properties"].as_object())
+        .flat_map(|fields| fields.keys().map(String::as_str))
+        .collect()
 }
 
 fn item_breaks(old: &ItemManifest, before: &EntityManifest, after: &EntityManifest) -> Vec<Break> {

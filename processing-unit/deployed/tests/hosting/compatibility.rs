@@ -332,6 +332,37 @@ fn each_risk_has_its_class_and_grouping_is_never_waived() {
 }
 
 #[test]
+fn renaming_an_indexed_field_needs_a_migration() {
+    let old = shop(&[]).unwrap();
+    let index_break = |edits: &[(&str, Value)]| {
+        let found = compatibility::deployment_breaks(&old, &shop(edits).unwrap());
+        found.into_iter().find(|one| one.class == Class::Index)
+    };
+    let text = json!({"type": "string"});
+    let step = json!({"kind": "migration", "name": "up", "converts": ["rows"], "versions": [1, 2]});
+    let mut edits = [
+        (
+            "/items/0/data/properties",
+            json!({"holder": text, "price": text, "tags": true, "parent": true}),
+        ),
+        ("/items/1/fields", json!(["holder"])),
+        ("/state_version", json!(2)),
+        ("/items/-", step),
+    ];
+    let found = index_break(&edits[..2]).unwrap();
+    assert!(
+        found.reason.contains("`holder` replaces `owner`"),
+        "{found}"
+    );
+    assert!(!found.is_waived(false, &Class::WAIVABLE) && found.is_waived(true, &[]));
+    assert_eq!(index_break(&edits[..3]), Some(found));
+    assert_eq!(index_break(&edits), None);
+    // Beside the old field, the new one is only an addition.
+    edits[0].1["owner"] = text;
+    assert_eq!(index_break(&edits[..2]), None);
+}
+
+#[test]
 fn a_row_migration_covers_only_its_collection_and_direction() {
     let old = shop(&[]).unwrap();
     let with = |[up, down]: [&str; 2], required: &[&str]| {

@@ -256,9 +256,18 @@ fn a_row_that_cannot_be_converted_is_named_blocks_no_other_and_can_be_repaired()
     let puts =
         [("a", 1), ("bad", -13), ("c", 3)].map(|(key, n)| json!({"put": {"key": key, "n": n}}));
     run(&mut grid, json!(puts)).done();
+    let other = "features/sheet/g:b";
+    command(&mut grid, other, "run", json!({"ops": [puts[0]]})).done();
     grid.change(UNIT, upgrade()).unwrap();
     grid.run_for(60_000);
     assert_eq!(grid.status().unmigrated_rows, 1);
+    let [blocked, served] = [SHEET, other]
+        .map(|entity| query(&mut grid, entity, "read", json!({"ops": ["by_m"]})).outcome);
+    assert!(
+        matches!(&blocked, Outcome::Busy(reason) if reason.contains("`grid unit repair`")),
+        "{blocked:?}"
+    );
+    assert!(matches!(served, Outcome::Done(_)), "{served:?}");
     assert!(
         grid.errors(UNIT)
             .iter()
