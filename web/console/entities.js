@@ -60,6 +60,6 @@ export function showEntities({ hottest, largest }) {
     card("Hottest entities", hint("By the commands of clients in the last ten seconds."),
       table("Hottest entities", [["Entity", "prose"], ["Commands/s", "number"], ["Share"], ["Kind"]], hot, "No client has sent a command.")),
     card("Largest entities", hint("By the share of their byte budgets. A full entity rejects additions."),
-      table("Largest entities", [["Entity", "prose"], ["Size", "number"], ["Budget", "number"], ["Used"], ["Kind"], ["Partition", "number"]], large, "No entity has used a noticeable part of its budget.")),
+      table("Largest entities", [["Entity", "prose"], ["Size", "number"], ["Budget", "number"], ["Used"], ["Kind"], ["Partition", "number"]], large, "No built-in entity has used a noticeable part of its budget. For a deployed unit, run: grid unit entities NAME")),
   );
 }

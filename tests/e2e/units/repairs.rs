@@ -181,6 +181,10 @@ async fn failed_messages_are_paged_corrected_and_discarded(grid: &Grid) {
         assert_rejected(&unit(line), words);
     }
     unit("repair mirror/thing/shop --with {} --force").done();
+    let repair_row = "repair mirror/thing/shop --row lines/1 --with {} --force";
+    assert_eq!(unit(repair_row).done()["added"], "lines/1");
+    assert_eq!(unit(repair_row).done()["added"], Value::Null);
+    unit("delete mirror/thing/shop --row lines/1 --yes").done();
     assert_eq!(
         unit(&format!(
             "retry mirror/thing/shop --task 102 --with {EXACT}"

@@ -79,7 +79,9 @@ fn open_request(grid: &Grid, order: &str) -> String {
     let input = r#"{"amount":5,"timeout_ms":3600000}"#;
     grid.run(&["call", order, "pay", "--with", input]).done();
     let open = grid.run(&["unit", "requests", "features"]).json;
-    let id = open["items"][0]["id"].as_str();
+    let mut items = open["items"].as_array().into_iter().flatten();
+    let request = items.find(|one| one["entity"].as_str() == order.strip_prefix("features/"));
+    let id = request.and_then(|one| one["id"].as_str());
     id.expect("an open request").to_owned()
 }
 
@@ -118,6 +120,12 @@ async fn a_request_gets_its_late_answer_once_the_secret_is_corrected() {
     let id = open_request(&grid, order);
     grid.run(&["unit", "answer", order, &id, "--rejected=declined", "--yes"])
         .done();
+    let paid = "features/order/paid";
+    let id = open_request(&grid, paid);
+    let receipt = r#"{"charge_id":"by-hand"}"#;
+    grid.run(&["unit", "answer", paid, &id, "--ok", receipt, "--yes"])
+        .done();
     await_status(&grid, order, "rejected").await;
+    assert_eq!(await_status(&grid, paid, "ok").await["detail"], "by-hand");
     grid.stop().await;
 }

@@ -3,6 +3,7 @@
 use clap::Args;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
+use cli_shared::failure::Failure;
 use cli_shared::output::{table, with_commas};
 use processing_unit::Moment;
 use processing_unit::units::{Address, EntityDetails, EntitySummary, Page};
@@ -15,7 +16,7 @@ pub(crate) struct RepairArgs {
     /// The entity, as UNIT/TYPE/ID
     #[arg(value_parser = Address::parse)]
     entity: Address,
-    /// Replace this row instead of the state
+    /// Replace or add this row instead of the state
     #[arg(long, value_name = "COLLECTION/KEY")]
     row: Option<String>,
     /// The whole new value
@@ -182,13 +183,35 @@ pub(super) async fn show(context: &Context, mut args: ShowArgs) -> anyhow::Resul
     }
 }
 
+async fn has_row(api: &Api, of: &Address, row: &str) -> anyhow::Result<bool> {
+    let has_code = |error: &anyhow::Error, expected: &str| matches!(error.downcast_ref(), Some(Failure::Refused { code, .. }) if code == expected);
+    let found = match read(api, of, &[("prefix", Some(row)), ("limit", Some("1"))]).await {
+        // An older feature level has no prefixes, and its entities fit into one page.
+        Err(error) if has_code(&error, "deployment_refused") => read(api, of, &[]).await,
+        found => found,
+    };
+    match found {
+        Err(error) if has_code(&error, "not_found") => Ok(false),
+        found => Ok(found?.values.contains_key(row)),
+    }
+}
+
 pub(super) async fn repair(context: &Context, args: RepairArgs) -> anyhow::Result<()> {
     let of = &args.entity;
     let request = json!({"entity": of.local_name(), "row": args.row, "value": args.with, "expected": args.expect, "force": args.force});
     let path = format!("/admin/v1/units/{}/entities/repair", of.unit);
-    let result: Value = context.api()?.post(&path, &request, None).await?;
-    context.output.result(&result, || {
-        format!("repaired {of}; `grid unit retry` runs its failed tasks again")
+    let api = context.api()?;
+    let added = match &args.row {
+        Some(row) => (!has_row(&api, of, row).await?).then_some(row),
+        None => None,
+    };
+    let mut result: Value = api.post(&path, &request, None).await?;
+    if let (Some(row), Some(fields)) = (added, result.as_object_mut()) {
+        fields.insert("added".to_owned(), json!(row));
+    }
+    context.output.result(&result, || match added {
+        Some(row) => format!("added the row {row}, which {of} did not have; if the key is mistyped, remove the row with `grid unit delete --row`"),
+        None => format!("repaired {of}; `grid unit retry` runs its failed tasks again"),
     })
 }
 
