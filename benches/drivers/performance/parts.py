@@ -41,7 +41,7 @@ SEARCH_RATE_MIN = 100
 PROBE_SHARE = 0.8
 MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
-STEADY_PER_S = 10_000
+STEADY_PER_S = 5000
 # Below the sustained rate of d99df7a, so that neither build gives up.
 LONG_SALE_RATE = 6000
 SHORT_RUN_S = 3
