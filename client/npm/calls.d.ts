@@ -1130,8 +1130,8 @@ export type Correction = {
   sale_id: string;
 };
 
-/** The subject of a correction. "lot": Fields of a lot were changed. "offer": A passed lot was offered to its best bidder. "postponement": The sale was postponed. "issuer": The issuer or the tax note of invoices was changed. "bank": The auction house's bank account was changed. "consignor": A consignor's commission or bank account was changed. "exemption": A bidder's tax exemption was changed. "invoice": An invoice was replaced. "due_date": An invoice's due date was moved. "payment": A payment or a refund was recorded. "buyer": A sold lot was given to another buyer. "after_sale": An unsold lot was sold after its bidding. "below_reserve": The clerk sold a lot below its reserve. "written_bid": A written bid on a lot was entered. "bid_withdrawal": The staff withdrew a bid on a lot. "paddle_number": A paddle was registered under a chosen number. "early_invoice": An invoice was issued on request, before the sale's end. "credit": Lots were taken off an invoice. "payment_reversal": An invoice's recorded payment or refund was reversed. "deposit_reversal": A deposit was taken off an invoice. "note_reversal": The note of an invoice's handover or dispute was removed. "repayment": A consignor repaid a debt. "payout_reversal": A consignor's payout or repayment was reversed. */
-export type CorrectionKind = "lot" | "offer" | "postponement" | "issuer" | "bank" | "consignor" | "exemption" | "invoice" | "due_date" | "payment" | "buyer" | "after_sale" | "below_reserve" | "written_bid" | "bid_withdrawal" | "paddle_number" | "early_invoice" | "credit" | "payment_reversal" | "deposit_reversal" | "note_reversal" | "repayment" | "payout_reversal";
+/** The subject of a correction. "lot": Fields of a lot were changed. "offer": A passed lot was offered to its best bidder. "postponement": The sale was postponed. "issuer": The issuer or the tax note of invoices was changed. "bank": The auction house's bank account was changed. "consignor": A consignor's commission or bank account was changed. "exemption": A bidder's tax exemption was changed. "invoice": An invoice was replaced. "due_date": An invoice's due date was moved. "payment": A payment or a refund was recorded. "buyer": A sold lot was given to another buyer. "after_sale": An unsold lot was sold after its bidding. "below_reserve": The clerk sold a lot below its reserve. "written_bid": A written bid on a lot was entered. "bid_withdrawal": The staff withdrew a bid on a lot. "paddle_number": A paddle was registered under a chosen number. "early_invoice": An invoice was issued on request, before the sale's end. "credit": Lots were taken off an invoice. "payment_reversal": An invoice's recorded payment or refund was reversed. "deposit_reversal": A deposit was taken off an invoice. "note_reversal": The note of an invoice's handover or dispute was removed. "repayment": A consignor repaid a debt. "payout_reversal": A consignor's payout or repayment was reversed. "cancellation": The sale was cancelled. */
+export type CorrectionKind = "lot" | "offer" | "postponement" | "issuer" | "bank" | "consignor" | "exemption" | "invoice" | "due_date" | "payment" | "buyer" | "after_sale" | "below_reserve" | "written_bid" | "bid_withdrawal" | "paddle_number" | "early_invoice" | "credit" | "payment_reversal" | "deposit_reversal" | "note_reversal" | "repayment" | "payout_reversal" | "cancellation";
 
 /** List a sale's latest corrections, as its staff. SQL has all of them. */
 export type CorrectionsQuery = {
@@ -1573,6 +1573,8 @@ export type EventFigures = {
   sections: Array<SectionFigures>;
   /** The host's share of the revenue. */
   settlement: HostSettlement;
+  /** The valid tickets of those orders, at their prices. Absent if a node of an earlier release answers. */
+  tickets_sold?: FiguresOverTime;
   /** Sales by payment method. */
   ways: Array<PaymentMethodFigures>;
 };
@@ -2135,6 +2137,8 @@ export type InvoicePage = {
   payments?: Array<RecordedPayment>;
   /** The location of the lots. */
   place?: string;
+  /** The refunds of online payments that the payment provider has not sent yet. */
+  refund_pending?: Money;
   /** The sale's title. */
   sale_title: string;
   /** The sellers who owe the tax on their lots' hammer prices. */
