@@ -16,6 +16,12 @@ const TURN = "spacegrid.renewal";
 const LEFT_AS = "spacegrid.renewed";
 /** The most sessions stored for other tabs; the oldest are dropped first. */
 const LEFT_MAX = 16;
+/** How long a write to local storage may take to reach another tab. */
+const STORAGE_DELAY_MS_MAX = 10_000;
+const STORAGE_POLL_MS = 50;
+
+/** @param {number} ms */
+const delay = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** @param {ArrayBuffer | Uint8Array<ArrayBuffer>} bytes */
 const written = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes)));
@@ -41,12 +47,31 @@ async function leave(before, next) {
   const iv = crypto.getRandomValues(new Uint8Array(12));
   const sealed = await crypto.subtle.encrypt({ name: "AES-GCM", iv }, key, new TextEncoder().encode(JSON.stringify(next)));
   store(device, LEFT_AS, [...allLeft(), { name, start: written(iv), sealed: written(sealed) }].slice(-LEFT_MAX));
+  // Another tab can get its turn before it sees this write. Locks have no such delay, so one announces the entry.
+  await new Promise((granted) => {
+    void navigator.locks.request(name, { mode: "shared" }, (lock) => {
+      granted(lock);
+      return delay(STORAGE_DELAY_MS_MAX);
+    });
+  });
+}
+
+/** Finds a stored entry, and waits for one that is announced. @param {string} name */
+async function findEntry(name) {
+  for (let waitedMs = 0; ; waitedMs += STORAGE_POLL_MS) {
+    const isAnnounced = await navigator.locks.request(name, { ifAvailable: true }, (lock) => !lock);
+    const entry = allLeft().findLast((one) => one.name === name);
+    if (entry || !isAnnounced || waitedMs >= STORAGE_DELAY_MS_MAX) {
+      return entry;
+    }
+    await delay(STORAGE_POLL_MS);
+  }
 }
 
 /** Follows the refreshes that other tabs have stored, and returns the latest session. @param {Session} session @returns {Promise<Session>} */
 async function lastOf(session) {
   const { name, key } = await sealFor(session);
-  const left = allLeft().findLast((one) => one.name === name);
+  const left = await findEntry(name);
   if (!left) {
     return session;
   }
