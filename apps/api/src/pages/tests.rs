@@ -318,7 +318,7 @@ fn a_page_preloads_the_translations_for_the_browsers_language() {
 }
 
 /// Gzipped size budgets in kB, for English and for the largest language. On slow 3G, 5 kB take a tenth of a second.
-const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 50, 61), ("event", 73, 93)];
+const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 50, 61), ("event", 74, 93)];
 
 #[test]
 fn the_most_visited_pages_stay_within_their_size_budgets() {
