@@ -25,7 +25,9 @@ from urllib.request import ProxyHandler, Request, build_opener
 KEYS = 10
 BATCH = 100
 SINGLE_WRITES = 2000
-ROUNDS = 3
+# A round takes a minute. Snapshots grow for the first ten, because backdating expires no idempotency record.
+ROUNDS = 14
+LEVEL_ROUNDS = 3
 GROWTH_BYTES_MAX = 10_000_000
 TIMEOUT_S = 600
 HTTP = build_opener(ProxyHandler({}))
@@ -120,7 +122,7 @@ def measure(sessions: Sessions, writes: int) -> None:
     if rest - rest_before > GROWTH_BYTES_MAX:
         raise SystemExit("the database has grown too much")
     # Without reuse, each round would add a tenth of the first growth.
-    if sizes[-1] - sizes[0] > (batched - empty) / 10:
+    if max(sizes[-LEVEL_ROUNDS:]) - max(sizes[:-LEVEL_ROUNDS]) > (batched - empty) / 10:
         raise SystemExit("the log archive does not stay level")
 
 
