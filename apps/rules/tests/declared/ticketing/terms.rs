@@ -472,13 +472,15 @@ fn each_restore_starts_a_number_series_and_earlier_documents_keep_their_numbers(
     let party = |name: &str| json!({"name": name, "address": "1 Lane"});
     hall.edit(json!({"billing": {"issuer": party("Hall")}}));
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
-    for (name, grid, is_staging) in [("Marsh", 0xA, false), ("Moor", 0xB, true)] {
+    // Both restores choose the same grid ID.
+    for (name, age_ms, is_staging) in [("Marsh", 0, false), ("Moor", 1, true)] {
         let to = json!({"order_id": order.order_id, "to": party(name)});
         hall.submit::<InvoiceOrder>(ann, to).expect("issued");
         hall.refund(host(), &order, 1).expect("refunded");
-        let (grid, now) = (Uuid::from_u128(grid), Timestamp::from_millis(hall.0.now));
+        let [then, now] = [hall.0.now - age_ms, hall.0.now].map(Timestamp::from_millis);
+        let restore = Restore::new(Uuid::from_u128(0xA), Uuid::nil(), then, now, is_staging);
         for state in &mut hall.0.partitions {
-            state.mark_restored(Restore::new(grid, Uuid::nil(), now, now, is_staging));
+            state.mark_restored(restore);
         }
         hall.refund(host(), &order, 1).expect("refunded");
     }
