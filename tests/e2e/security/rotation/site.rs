@@ -156,6 +156,9 @@ impl Site {
             ("SPACEGRID_NODE__TLS_CA_FILE", files[0].as_str()),
             ("SPACEGRID_NODE__TLS_CERTIFICATE_FILE", files[1].as_str()),
             ("SPACEGRID_NODE__TLS_KEY_FILE", files[2].as_str()),
+            // No request is retried, so each must outlast an election or a pause of the machine.
+            ("SPACEGRID_GATEWAY__REQUEST_TIMEOUT_MS", "60000"),
+            ("SPACEGRID_NODE__QUEUE_DELAY_TARGET_MS", "60000"),
         ];
         let nodes =
             Nodes::start_with_arguments(&NODES, &self.folder, &arguments, &environment).await;
