@@ -271,6 +271,47 @@ async fn pages_merge_the_partitions_and_a_batch_applies_whole_or_not_at_all() {
     grid.stop().await;
 }
 
+/// The user's quota is used up, so a service takes the leases for them.
+async fn finish_work_without_quota(grid: &Grid, visitor: &reqwest::Client) {
+    let user = own_token(&own_key(), &["jobs:writer"]);
+    let service = own_token(&own_key(), &["service", "jobs:writer"]);
+    let post = async |token: &str, calls: &str, mut body: Value, expected: u16| {
+        body["space"] = "jobs".into();
+        let request = visitor.post(grid.url(&format!("/v1/space-{calls}")));
+        let sent = request.bearer_auth(token).json(&body).send().await;
+        let response = sent.expect("a response");
+        let status = response.status().as_u16();
+        let reply: Value = response.json().await.expect("JSON");
+        assert_eq!(status, expected, "{calls} {body}: {reply}");
+        reply
+    };
+    let key = "{j}job";
+    let job = json!({"key": key, "lease_ms": 600_000});
+    let take = async || {
+        post(&service, "writes", json!({"key": key, "value": 0}), 200).await;
+        let taken = post(&service, "takes", job.clone(), 200).await;
+        taken["entry"]["version"].as_u64().expect("a lease")
+    };
+    let lease = |version: u64| json!({"key": key, "version": version});
+    let progress = |version: u64| json!({"key": key, "value": 1, "if_version": version});
+    post(&user, "takes", job.clone(), 429).await;
+
+    let version = take().await;
+    post(&user, "writes", progress(version + 1), 429).await;
+    post(&user, "writes", progress(version), 200).await;
+    post(&user, "renewals", lease(version), 200).await;
+    post(&user, "releases", lease(version), 200).await;
+    let acknowledged = post(&user, "acks", lease(take().await), 200).await;
+    assert_eq!(acknowledged["deleted"], true);
+
+    let result = json!({"op": "write", "key": "{j}result", "value": 2});
+    let ack = json!({"op": "ack", "key": key, "version": take().await});
+    post(&user, "batches", json!({"operations": [result]}), 429).await;
+    let done = post(&user, "batches", json!({"operations": [result, ack]}), 200).await;
+    assert_eq!(done["results"][0]["created"], true, "{done}");
+    assert_eq!(done["results"][1]["deleted"], true, "{done}");
+}
+
 #[tokio::test]
 async fn in_mode_token_a_space_is_closed_until_it_names_roles() {
     let mode = Mode::Token {
@@ -294,7 +335,7 @@ async fn in_mode_token_a_space_is_closed_until_it_names_roles() {
     assert_eq!(rest(&grid, "GET a", None, "").await.0, 401);
     assert_eq!(status(Method::PUT, &["manager"], "1").await, 403);
 
-    let roles = json!({"read": ["user"], "write": ["writer"]});
+    let roles = json!({"read": ["user"], "write": ["writer"], "take": ["writer"]});
     let opened = json!({"definition": {"roles": roles, "schema": {"type": "integer"}}});
     change(&grid, "alter", opened).await;
     assert_eq!(status(Method::PUT, &["other:writer"], "1").await, 403);
@@ -309,6 +350,7 @@ async fn in_mode_token_a_space_is_closed_until_it_names_roles() {
         status(Method::PUT, &["service", "jobs:writer"], "1").await,
         201
     );
+    finish_work_without_quota(&grid, &visitor).await;
     let (_, document) = grid.get("/v1/spaces/jobs/openapi.json").await;
     assert_eq!(
         document["components"]["schemas"]["Value"]["type"],
