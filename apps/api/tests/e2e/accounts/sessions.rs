@@ -162,6 +162,13 @@ async fn an_operator_revokes_sessions() {
     let (status, done) = grid.call(Method::POST, &path, by, &headers, None).await;
     assert_eq!(status, StatusCode::OK, "{done}");
     assert_eq!(goodbye(&mut anna).await, "session_revoked");
+
+    let mut service = connect(&grid, &RSA.sign(&claims(person(2), &["service"]))).await;
+    service.assert_alive().await;
+    let path = format!("/admin/v1/sessions/{}/revoke", person(2));
+    let (status, done) = grid.admin_post(&path, json!({})).await;
+    assert_eq!(status, StatusCode::OK, "{done}");
+    assert_eq!(goodbye(&mut service).await, "session_revoked");
     grid.stop().await;
 }
 
