@@ -230,6 +230,9 @@ impl OrderSpace {
                     order.stage = Stage::Promised;
                     order.url = None;
                     order.pay_until = Some(until.into());
+                    // Otherwise an edit would move the seats to a hold that has already expired.
+                    order.final_deadline =
+                        order.final_deadline.map(|last| last.0.max(until).into());
                     hold_with_grace(context, sales, &order);
                 }
                 if is_watch {

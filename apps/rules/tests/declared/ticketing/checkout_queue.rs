@@ -7,7 +7,7 @@ use app_rules::payments::payment::{Task, TaskResult};
 use app_rules::payments::provider_events::{self, Reported};
 use app_rules::ticketing::order::{
     self, CHECKOUT_EXTENSION_MS, CheckoutPace, CheckoutQueue, CheckoutQueueQuery, LeaveSeats,
-    Order, PAYMENT_GRACE_MS, QUEUE_WAIT_MS_MAX, RefreshOrder, SetPace,
+    Order, PAYMENT_GRACE_MS, QUEUE_WAIT_MS_MAX, RefreshOrder, SetPace, SetPayments,
 };
 use app_rules::ticketing::waiting_room::{self, NewRoom, SecretChoice};
 use app_rules::{Command, HoldId, LEVEL_CHECKOUT_QUEUE, Moment, Query, Unit, UserId};
@@ -139,6 +139,25 @@ fn edits_add_no_time_since_the_checkout_queue() {
         assert_eq!(ms(last.pay_until), ms(first.pay_until) + added_ms);
         assert_eq!(last.final_deadline, first.final_deadline);
     }
+}
+
+#[test]
+fn an_edit_keeps_the_other_seats_while_a_bank_takes_days() {
+    let mut grid = grid_with_seats(2);
+    let payments = SetPayments {
+        event_id: EVENT,
+        bank_days: 3,
+    };
+    execute(&mut grid, host(), payments);
+    let order_id = start(&mut grid, user(1), &[1, 2]).order_id;
+    open_page(&mut grid, order_id);
+    let is_watch = |task: &Task| matches!(task, Task::Watch { .. });
+    finish_job(&mut grid, is_watch, &TaskResult::Promised);
+    tick(&mut grid, 10 * QUEUE_WAIT_MS_MAX);
+    leave(&mut grid, order_id, 2);
+    tick(&mut grid, QUEUE_WAIT_MS_MAX);
+    hold(&mut grid, user(2), &[2]).expect("released");
+    hold(&mut grid, user(3), &[1]).expect_err("still held");
 }
 
 #[test]
