@@ -133,8 +133,8 @@ impl Claims {
         })
     }
 
-    /// The roles in `claim`, and Keycloak's roles for the realm and for `client`.
-    pub(crate) fn role_names(&self, claim: &str, client: &str) -> impl Iterator<Item = &str> {
+    /// The roles in `claim`, and Keycloak's roles for the realm and for `clients`: one name, or several with spaces between.
+    pub(crate) fn role_names(&self, claim: &str, clients: &str) -> impl Iterator<Item = &str> {
         let is_scope = SCOPE_CLAIMS.contains(&claim);
         let values = self.values_of(claim).unwrap_or_default();
         let named = values
@@ -142,8 +142,15 @@ impl Claims {
             .filter_map(Value::as_str)
             .flat_map(move |text| text.split(move |c: char| is_scope && c == ' '));
         let realm = self.realm_access.iter().flat_map(|access| &access.roles);
-        let client = self.resource_access.get(client);
-        let client = client.into_iter().flat_map(|access| &access.roles);
+        // One client's name may itself contain a space.
+        let accesses: Vec<_> = match self.resource_access.get(clients) {
+            Some(access) => vec![access],
+            None => clients
+                .split_whitespace()
+                .filter_map(|name| self.resource_access.get(name))
+                .collect(),
+        };
+        let client = accesses.into_iter().flat_map(|access| &access.roles);
         let keycloak_roles = realm.chain(client).map(String::as_str);
         named.chain(keycloak_roles)
     }
@@ -172,6 +179,7 @@ mod tests {
         let found = roles(&shaped, "roles", "spacegrid");
         assert_eq!(found, Roles::of(["bidder", "host"].into_iter(), &[]));
         assert!(!found.has(Role::ADMIN), "another client's role");
+        assert_eq!(roles(&shaped, "roles", "shop spacegrid"), found);
         assert_eq!(roles(&claims(""), "roles", "spacegrid"), Roles::default());
     }
 
