@@ -14,7 +14,8 @@ import { Spacegrid } from "./spacegrid.js";
  * @typedef {{type: string, id?: unknown, data?: any}} Message
  * @typedef {{message: Message, isRouted?: boolean}} Waiting
  * @typedef {Spacegrid & {identity: SpacegridOptions["identity"], _urls: string[], _socketUrl: string, _nextId: number,
- *   _waiting: Map<unknown, Waiting>, _send(message: object): void, _sendAttempt(waiting: Waiting): void, _answered(answer: Message): void,
+ *   _waiting: Map<unknown, Waiting>, _requests: Map<unknown, Waiting>,
+ *   _send(message: object): void, _sendAttempt(waiting: Waiting): void, _answered(answer: Message): void,
  *   on(name: "_answer", listener: (answer: Message) => void): () => void}} Client the client with the private parts that this module uses
  * @typedef {{client: Client, leads: Set<number>, unanswered: Set<unknown>}} Direct `unanswered` has the IDs of units' calls
  */
@@ -167,6 +168,7 @@ export class Router {
     const { main } = this;
     const client = /** @type {Client} */ (new Spacegrid({ ...this.options, identity: main.identity, url }));
     client._nextId = FIRST_DIRECT_ID;
+    client._requests = main._waiting;
     /** @type {Direct} */
     const direct = { client, leads: new Set(), unanswered: new Set() };
     this.direct.set(url, direct);

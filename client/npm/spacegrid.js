@@ -545,6 +545,8 @@ export class Spacegrid {
     this._subscriptions = new Map();
     /** @type {Map<unknown, Waiting>} */
     this._waiting = new Map();
+    /** The requests whose replies arrive here. A router's extra connection gets those of its main client. */
+    this._requests = this._waiting;
     /** The running checks of `_isSilent`, by gateway. @type {Map<string, Promise<boolean>>} */
     this._probes = new Map();
     this._nextId = 1;
@@ -1282,7 +1284,7 @@ export class Spacegrid {
       message = parseExact(text);
       if (/[:,[]-?\d{40}/.test(text)) {
         // A reply that no request here waits for belongs to the batcher of spaces.
-        const type = message.type === "reply" ? this._waiting.get(message.id)?.message.type : message.type;
+        const type = message.type === "reply" ? this._requests.get(message.id)?.message.type : message.type;
         message = parseExact(text, type === undefined || type.startsWith("space_"));
       }
     } catch {

@@ -24,7 +24,8 @@ async function check(send, fault) {
         name === "direct" ? socket.terminate() : socket.send(JSON.stringify({ type: "error", id, code: "forbidden" }));
       } else {
         const routes = { partitions: 1, leads: name === "direct" && !hasFault ? [0] : [], grouped: { "a/b": true } };
-        socket.send(JSON.stringify({ type: "reply", id, data: { timestamp: 1, user: null, roles: [], routes } }));
+        const reply = { type: "reply", id, data: { timestamp: 1, user: null, roles: [], routes, result: "LONG" } };
+        socket.send(JSON.stringify(reply).replace('"LONG"', String(10n ** 40n)));
       }
     });
   }));
@@ -47,5 +48,5 @@ async function check(send, fault) {
 
 await Promise.all(["lost", "deposed"].flatMap((fault) => [
   check((grid) => new Space(grid, "jobs").write("a", 1), fault),
-  check((grid) => grid.entity("a/b/c").command("add"), fault),
+  check(async (grid) => assert.equal((await grid.entity("a/b/c").command("add")).result, 1e40), fault),
 ]));
