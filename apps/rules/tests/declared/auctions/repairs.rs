@@ -188,8 +188,13 @@ fn a_lost_charge_pays_its_invoice_and_a_lost_refund_is_not_sent_again() {
     assert_eq!(reconciliation::owed(&mut room.grid), Some(0));
 }
 
-/// The sums of recorded money, by staff member and method.
-type CashBook = BTreeMap<String, i64>;
+/// The sums of recorded money.
+#[derive(Default)]
+struct CashBook {
+    /// By staff member and method.
+    tills: BTreeMap<String, i64>,
+    paddles: BTreeMap<u64, i64>,
+}
 
 fn record_at_random(room: &mut Room, dice: &mut Dice, invoice: &Value, book: &mut CashBook) {
     let (by, method) = (
@@ -206,12 +211,15 @@ fn record_at_random(room: &mut Room, dice: &mut Dice, invoice: &Value, book: &mu
         let entries = page["payments"].as_array().expect("a list");
         let booked = &entries.last().expect("an entry")["method"];
         assert!(is_reversal || *booked == method);
-        let till = book.entry(json!([user(by), booked]).to_string());
-        *till.or_default() += if is_refund == is_reversal {
+        let signed = if is_refund == is_reversal {
             minor
         } else {
             -minor
         };
+        let till = json!([user(by), booked]).to_string();
+        let paddle = invoice["paddle"].as_u64().expect("a paddle");
+        *book.tills.entry(till).or_default() += signed;
+        *book.paddles.entry(paddle).or_default() += signed;
     }
 }
 
@@ -295,16 +303,34 @@ fn check_security(room: &mut Room) {
     }
 }
 
+/// A paddle whose recorded money covers its invoices, less its credit notes, has no open invoice.
+fn check_payers_are_not_dunned(room: &mut Room, book: &CashBook) {
+    let all = room.documents();
+    for (&paddle, &paid) in &book.paddles {
+        let (mut invoiced, mut is_dunned) = (0, false);
+        for document in all.iter().filter(|it| it["paddle"] == paddle) {
+            let is_credit_note = document["state"] == "credit_note";
+            let total = cents(&document["total"]);
+            invoiced += if is_credit_note { -total } else { total };
+            is_dunned |= document["state"] == "open";
+        }
+        assert!(
+            !is_dunned || paid < invoiced,
+            "paddle {paddle} has paid {paid} of {invoiced}: {all:?}"
+        );
+    }
+}
+
 fn check_tills(room: &mut Room, book: &CashBook) {
-    let mut tills = CashBook::new();
+    let mut tills = BTreeMap::<String, i64>::new();
     for entry in room.documents().iter().flat_map(|it| list(&it["bookings"])) {
         let till = tills.entry(json!([entry["by"], entry["method"]]).to_string());
         *till.or_default() += cents(&entry["amount"]);
     }
-    assert_eq!(&tills, book);
+    assert_eq!(tills, book.tills);
     assert_eq!(
         -room.ledger_sum(Account::Bank),
-        i128::from(book.values().sum::<i64>())
+        i128::from(book.tills.values().sum::<i64>())
     );
 }
 
@@ -314,11 +340,12 @@ fn after_every_random_step_no_payer_is_dunned_bids_are_secured_and_tills_add_up(
     for seed in first..first + if is_full_run() { 300 } else { 8 } {
         println!("TEST_SEED={seed}");
         let (mut room, mut dice, mut book) =
-            (sale_with_early_invoice(), Dice(seed), CashBook::new());
+            (sale_with_early_invoice(), Dice(seed), CashBook::default());
         for _ in 0..80 {
             random_step(&mut room, &mut dice, &mut book);
             room.deliver_all();
             room.check_refunds_are_set_off();
+            check_payers_are_not_dunned(&mut room, &book);
             check_security(&mut room);
             check_tills(&mut room, &book);
         }
