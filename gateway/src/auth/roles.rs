@@ -68,12 +68,17 @@ impl Roles {
         }
     }
 
-    /// The names of the roles in this set.
+    /// The names of the roles in this set, each once: `app_roles` may repeat roles of the SDK.
     pub(crate) fn names(self, app_roles: &[Role]) -> Vec<String> {
         let built_in = SdkRole::ALL.into_iter().map(Role::sdk);
-        built_in
-            .chain(GATEWAY_ROLES)
-            .chain(app_roles.iter().copied())
+        let mut known: Vec<Role> = built_in.chain(GATEWAY_ROLES).collect();
+        for role in app_roles {
+            if !known.contains(role) {
+                known.push(*role);
+            }
+        }
+        known
+            .into_iter()
             .filter(|role| self.has(*role))
             .map(|role| role.name.to_owned())
             .collect()
@@ -116,5 +121,22 @@ impl Roles {
     pub(crate) fn is_guest(self) -> bool {
         let has = |role| self.has(Role::sdk(role));
         self.has(Role::HOLDER) || (has(SdkRole::Buyer) && !has(SdkRole::Bidder))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Role, Roles, SdkRole};
+
+    #[test]
+    fn a_role_of_both_the_sdk_and_the_application_is_named_once() {
+        let app_roles = [
+            Role::sdk(SdkRole::Bidder),
+            Role::application("pilot", 0, false),
+        ];
+        assert_eq!(
+            Roles::new(&app_roles).names(&app_roles),
+            ["bidder", "pilot"]
+        );
     }
 }
