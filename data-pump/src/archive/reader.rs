@@ -210,10 +210,13 @@ const EXTENT_QUERY: &str = "
             WHERE s.partition = c.partition AND s.log_index <= c.applied_index) AS newest_base_index,
            (SELECT (extract(epoch FROM min(s.at)) * 1000)::bigint FROM log_snapshots s
             WHERE s.partition = c.partition) AS earliest_base_ms,
-           (SELECT (extract(epoch FROM e.first_at) * 1000)::bigint
-            FROM (SELECT first_index, first_at FROM log_entries e
-                  WHERE e.partition = c.partition ORDER BY last_index LIMIT 1) e
-            WHERE e.first_index <= 1) AS beginning_ms
+           -- A block without commands has no time, and a log usually begins with such a block.
+           (SELECT (SELECT (extract(epoch FROM e.first_at) * 1000)::bigint FROM log_entries e
+                    WHERE e.partition = c.partition AND e.first_at IS NOT NULL
+                    ORDER BY e.last_index LIMIT 1)
+            FROM (SELECT first_index FROM log_entries e
+                  WHERE e.partition = c.partition ORDER BY last_index LIMIT 1) oldest
+            WHERE oldest.first_index <= 1) AS beginning_ms
     FROM pump_checkpoint c LEFT JOIN log_archive a USING (partition)
     ORDER BY c.partition";
 
