@@ -50,7 +50,11 @@ pub(crate) async fn run(build: Build, context: &Context, args: DoctorArgs) -> an
 }
 
 fn text(report: &Report) -> String {
-    let mut text = format!("the grid is {}\n", report.state);
+    // The state covers only nodes and replicas.
+    let mut text = match report.state {
+        HealthState::Healthy if !report.ok => "the grid serves, but needs attention\n".to_owned(),
+        state => format!("the grid is {state}\n"),
+    };
     if report.findings.is_empty() {
         text.push_str("nothing is wrong\n");
     }
