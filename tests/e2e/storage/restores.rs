@@ -307,6 +307,10 @@ async fn a_restore_needs_consent_to_possible_loss_and_fences_the_old_grid() {
     .await;
     drop(old);
 
+    let mistyped = [&keys[..], &["--until=2016-01-01T00:00:00Z"]].concat();
+    let warning = restore(&database, &place("mistyped"), &mistyped).errors;
+    assert!(warning.contains("the restored grid is empty"), "{warning}");
+
     let until = between.to_string();
     let past = [&keys[..], &["--until", &until]].concat();
     let past = restore(&database, &place("past"), &past).done();

@@ -24,7 +24,7 @@ pub(crate) struct RestoreArgs {
     /// Restore to this point in time, such as 2026-11-21T20:15:00Z. The database keeps the later changes and still belongs
     /// to the old grid, so the new grid needs another database
     #[arg(long, value_name = "TIME")]
-    pub(super) until: Option<jiff::Timestamp>,
+    pub(crate) until: Option<jiff::Timestamp>,
     /// Create a staging copy, which has its own keys, simulates payments and can never affect the original. The database is only read
     #[arg(long)]
     pub(super) staging: bool,

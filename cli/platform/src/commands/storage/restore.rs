@@ -20,6 +20,12 @@ pub(crate) async fn run(
         return Err(Failure::Usage(text.to_owned()).into());
     };
     let restored = &restore(build, &mut context, &database_url, &args).await?;
+    let mut times = restored.partitions.iter().map(|one| one.at);
+    if args.until.is_some() && times.all(|at| at == jiff::Timestamp::UNIX_EPOCH) {
+        eprintln!(
+            "warning: the restored grid is empty, because --until precedes the old grid's first command: check the date"
+        );
+    }
     context.output.result(restored, || text(restored))
 }
 
