@@ -622,7 +622,8 @@ export class Space {
       lock = await hold(this, { ...options, key, create: true, waitMs: until - performance.now() });
     } while (!lock && performance.now() < until);
     if (!lock) {
-      throw errorOf("deadline_exceeded", "the lock is held by another caller: try again, or pass a longer `waitMs`");
+      const advice = "try again, or pass a longer `waitMs` or `leaseMs`";
+      throw errorOf("deadline_exceeded", `the lock is held by another caller, or its lease ended on the way here: ${advice}`);
     }
     lock._isEmptyLock = lock.value === null;
     const report = (/** @type {Error} */ error) => this._client._emit("error", error);

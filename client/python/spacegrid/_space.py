@@ -276,7 +276,10 @@ class Space(Generic[T]):
                 held._is_empty_lock = held.value is None
                 return held
             if time.monotonic() >= end:
-                raise TimeoutError(f"the lock {key!r} is held by another caller: try again, or pass a longer `wait`")
+                raise TimeoutError(
+                    f"the lock {key!r} is held by another caller, or its lease ended on the way here: "
+                    "try again, or pass a longer `wait` or `lease`"
+                )
 
     async def _next_job(self, lease: Duration, **selection: Any) -> Lease[T] | None:
         try:

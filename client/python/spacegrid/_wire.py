@@ -49,6 +49,8 @@ def present(**fields: object) -> Message:
 
 def seconds(duration: Duration) -> float:
     value = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if not hasattr(value, "__float__"):
+        raise TypeError(f"a duration must be a number of seconds or a timedelta, not {value!r}")
     if not value >= 0:
         raise ValueError(f"a duration must be 0 seconds or more, not {value}")
     return value
