@@ -107,8 +107,8 @@ def cost_ms(run: Any) -> float:
 
 def purchase(part: Any) -> list[Row]:
     rows, runs = [], part["runs"]
-    for side, name in ((RELEASED, "d99df7a"), (OURS, "this build")):
-        own, people = runs[side], runs[side][0]["crowd"]["people"]
+    for side, own in runs.items():
+        name, people = "this build" if side == OURS else "d99df7a", own[0]["crowd"]["people"]
         is_complete = [run["ok"] and run["crowd"]["ends"] == {"paid": people} for run in own]
         rows += [
             Row(f"{name}: the nodes' ms for a purchase", median(map(cost_ms, own))),
@@ -117,13 +117,10 @@ def purchase(part: Any) -> list[Row]:
             Row(f"{name}: emails for a purchase", median(run["emails"] / people for run in own), least=1),
             Row(f"{name}: runs with a failed purchase", is_complete.count(False), most=0),
         ]
-    share = median(cost_ms(ours) / cost_ms(theirs) for ours, theirs in zip(runs[OURS], runs[RELEASED]))
-    return [
-        *rows,
-        Row("pairs", part["pairs"]),
-        Row("share of d99df7a's processor time, %", 100 * share, most=60),
-        Row("purchases a second for each core, calculated", 1000 / median(map(cost_ms, runs[OURS]))),
-    ]
+    if RELEASED in runs:
+        share = median(cost_ms(ours) / cost_ms(theirs) for ours, theirs in zip(runs[OURS], runs[RELEASED]))
+        rows += [Row("pairs", part["pairs"]), Row("share of d99df7a's processor time, %", 100 * share, most=60)]
+    return [*rows, Row("purchases a second for each core, calculated", 1000 / median(map(cost_ms, runs[OURS])))]
 
 
 def arrivals(part: Any) -> list[Row]:

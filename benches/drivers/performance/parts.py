@@ -184,7 +184,8 @@ def purchase(options: Namespace) -> None:
     minute_s = options.seconds or MINUTE_S
     arguments = f"--buyers={PURCHASES_PER_S * 2 * minute_s} --connect-within={2 * minute_s}s --buying-time={minute_s}s"
     arguments += f" --give-up-after={5 * minute_s}s --baskets=0 --declines=0 --leave=0"
-    visits = {RELEASED: "benches/visits/d99df7a.txt", OURS: "benches/visits/pages.txt"}
+    visits = {RELEASED: "benches/visits/d99df7a.txt"} if os.environ.get(RELEASED) else {}
+    visits[OURS] = "benches/visits/pages.txt"
     sides: dict[str, Callable[[], Any]] = {
         side: partial(run_crowd, os.environ[side], VENUE, f"{arguments} --visit={visits[side]}") for side in visits
     }
@@ -303,7 +304,7 @@ PARTS = {
     "crowd": Part("--buyers arrive within a minute, and buy an arena", crowd),
     "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, has_faults=True)),
     "crowd-no-room": Part("the same without a room", partial(crowd, has_faults=True, has_room=False)),
-    "purchase": Part("the cost of a whole purchase, beside d99df7a", purchase, (RELEASED,)),
+    "purchase": Part("the cost of a whole purchase; beside d99df7a if $RELEASED is set", purchase),
     "arrivals": Part("the cost of joining a waiting room", arrivals),
     "overload": Part("three times the capacity of capped nodes", overload),
     "seat-maps": Part("the traffic and age of 5,000 seat maps", seat_maps),
