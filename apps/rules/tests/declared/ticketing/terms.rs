@@ -472,13 +472,13 @@ fn each_restore_starts_a_number_series_and_earlier_documents_keep_their_numbers(
     let party = |name: &str| json!({"name": name, "address": "1 Lane"});
     hall.edit(json!({"billing": {"issuer": party("Hall")}}));
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
-    // Both restores choose the same grid ID.
-    for (name, age_ms, is_staging) in [("Marsh", 0, false), ("Moor", 1, true)] {
+    // A series depends on both the grid's ID and the backup's age.
+    for (name, grid, age_ms, is_staging) in [("Marsh", 0xA, 0, false), ("Moor", 0xB, 0x100, true)] {
         let to = json!({"order_id": order.order_id, "to": party(name)});
         hall.submit::<InvoiceOrder>(ann, to).expect("issued");
         hall.refund(host(), &order, 1).expect("refunded");
         let [then, now] = [hall.0.now - age_ms, hall.0.now].map(Timestamp::from_millis);
-        let restore = Restore::new(Uuid::from_u128(0xA), Uuid::nil(), then, now, is_staging);
+        let restore = Restore::new(Uuid::from_u128(grid), Uuid::nil(), then, now, is_staging);
         for state in &mut hall.0.partitions {
             state.mark_restored(restore);
         }
@@ -499,7 +499,7 @@ fn each_restore_starts_a_number_series_and_earlier_documents_keep_their_numbers(
         "T00000000-1-R0000000A-C3",
         "T00000000-R0000000A-2",
         "T00000000-R0000000A-2-C1",
-        "T00000000-R0000000A-2-TEST0000000B-C2",
+        "T00000000-R0000000A-2-TEST0000010B-C2",
     ];
     assert_eq!(numbers, expected);
 }
