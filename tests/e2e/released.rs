@@ -6,9 +6,10 @@
 //! * `data/`: the data directory of a grid that was stopped cleanly, without program logs and spare files;
 //! * `tables/`: the same data as that build wrote it to SQL, in the format of `COPY … TO STDOUT (HEADER)`;
 //! * `answers.json`, optional: that build's responses for data that no table has, by `PATH` or `PATH#USER`, without the
-//!   fields that change with time alone;
+//!   fields that change with time alone. Of a list, only the first page;
 //! * `expires.json`, optional: ids and other words, each with the time from which data that contains it may have changed;
 //! * `secrets.json`, optional: the inputs of [`secrets_still_work`];
+//! * `operators.json`, optional: operators' tokens, each with fields of its response to `GET /admin/v1/operator`;
 //! * `calls.json`, optional: commands about the stored data, each with `user`, `path`, `body` and fields of its `response`.
 //!
 //! To add a release: `tar -cS data tables *.json | zstd -19 --long=27 > BUILD.tar.zst`. Then add its new commands to
@@ -22,14 +23,17 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use app_rules::LEVEL_UNITS;
+use app_rules::{LEVEL_SPACES, LEVEL_UNITS};
 use jiff::{SignedDuration, Timestamp};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use test_support::modules::{COUNTER, COUNTER_2};
 
-use self::clients::{clients_keep_working, secrets_still_work, stored_calls_get_their_responses};
+use self::clients::{
+    clients_keep_working, operators_keep_their_rights, secrets_still_work,
+    stored_calls_get_their_responses,
+};
 use crate::cluster::clocks::FaultyClocks;
 use crate::free_ports::free_ports;
 use crate::support::{Grid, closed_port, text, wait_for};
@@ -45,6 +49,9 @@ const TEST_TIME_MAX: SignedDuration = SignedDuration::from_hours(1);
 /// The release that starts with `--demo`. Its feature level lacks most of the demo, and it has no open payments for the
 /// sandbox to complete.
 const OLDEST: &str = "7b45f69.tar.zst";
+
+/// Creates a space with owners' rights, which no release has. No release has a space of this name either.
+const CREATE_SPACE: [&str; 5] = ["space", "create", "notes", "--owner", "read"];
 
 const RECORD_KEY: [&str; 3] = ["kind", "entity", "part"];
 
@@ -384,19 +391,24 @@ async fn commands_keep_working(grid: &Grid, level: u16) -> Vec<String> {
 
 /// Each refusal names the step that ends it.
 async fn newer_features_are_refused(grid: &Grid, level: u16) {
-    let (manager, entry) = (
-        MANAGER.parse().expect("a UUID"),
-        "/v1/spaces/notes/entries/a",
-    );
-    let (_, write) = grid
-        .call(0, reqwest::Method::PUT, entry, manager, json!(1))
-        .await;
-    let mut refusals = vec![
-        write,
-        grid.run(&["space", "create", "notes"]).json,
-        grid.run(&["operator", "add", "ann"]).json,
-        try_deploy(grid, COUNTER_2, &[]).json,
-    ];
+    // Spaces, operators and large units came with the same release.
+    let mut refusals = if level < LEVEL_SPACES {
+        let (manager, entry) = (
+            MANAGER.parse().expect("a UUID"),
+            "/v1/spaces/notes/entries/a",
+        );
+        let (_, write) = grid
+            .call(0, reqwest::Method::PUT, entry, manager, json!(1))
+            .await;
+        vec![
+            write,
+            grid.run(&["space", "create", "notes"]).json,
+            grid.run(&["operator", "add", "ann"]).json,
+            try_deploy(grid, COUNTER_2, &[]).json,
+        ]
+    } else {
+        vec![grid.run(&CREATE_SPACE).json]
+    };
     if level < LEVEL_UNITS {
         refusals.push(try_deploy(grid, COUNTER, &[]).json);
     }
@@ -454,6 +466,7 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
         grid.run(&["upgrade", "finish"]).done();
         check_all_data(&grid, &release).await;
         secrets_still_work(&grid, &release).await;
+        operators_keep_their_rights(&grid, &release).await;
         stored_calls_get_their_responses(&grid, &release).await;
         // A deployment adds a record, so it follows the comparison.
         wait_for("units can be deployed", async || {
@@ -461,7 +474,7 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
         })
         .await;
         wait_for("spaces can be created", async || {
-            (grid.run(&["space", "create", "notes"]).code == 0).then_some(())
+            (grid.run(&CREATE_SPACE).code == 0).then_some(())
         })
         .await;
         grid.run(&["space", "put", "notes", "a", "1"]).done();

@@ -1,5 +1,7 @@
 //! Requests that the clients of a release send about its stored data.
 
+use std::collections::BTreeMap;
+
 use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -41,6 +43,21 @@ pub(super) async fn stored_calls_get_their_responses(grid: &Grid, release: &Rele
         let (path, body) = (text(&call["path"]), call["body"].clone());
         let (_, response) = grid.call(0, Method::POST, path, user, body).await;
         assert!(has_all(&response, &call["response"]), "{call}: {response}");
+    }
+}
+
+/// The grid stores only a digest of each token, so only a request shows that an operator still has the same rights.
+pub(super) async fn operators_keep_their_rights(grid: &Grid, release: &Release) {
+    let operators: BTreeMap<String, Value> = release.document("operators.json");
+    for (token, stored) in operators {
+        let request = http_client::plain()
+            .get(format!("{}/admin/v1/operator", grid.gateway(0)))
+            .bearer_auth(token)
+            .send();
+        let response = request.await.expect("a response");
+        let response = response.text().await.expect("a body");
+        let response: Value = serde_json::from_str(&response).expect("JSON");
+        assert!(has_all(&response, &stored), "{stored} became {response}");
     }
 }
 

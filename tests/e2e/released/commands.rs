@@ -8,7 +8,7 @@ use test_support::modules::COUNTER;
 use crate::support::{Grid, person, text};
 
 /// The files that the commands read.
-const FILES: [(&str, &str); 8] = [
+const FILES: [(&str, &str); 9] = [
     (
         "venue.json",
         r#"{"name": "Gala", "currency": "EUR", "max_seats_per_buyer": 4,
@@ -37,11 +37,12 @@ const FILES: [(&str, &str); 8] = [
         "lot,title,starting_price,closing,ring,consignor,consignor_name,commission\n1,Jug,20,webcast,Ring 2,C1,Cora,12\n",
     ),
     ("future.csv", "date,currency,rate\n2099-01-01,USD,1.12\n"),
+    ("guests.csv", "id,name,age\n1,Ana,30\n2,Ben,40\n"),
 ];
 
 /// The commands by the feature level of the first release that had them. `-> FIELD` stores a field of the output, which later
 /// lines use as `{FIELD}`.
-const COMMANDS: [(u16, &str); 4] = [
+const COMMANDS: [(u16, &str); 5] = [
     (
         4,
         "status
@@ -93,6 +94,29 @@ const COMMANDS: [(u16, &str); 4] = [
          node replicas 3 --dry-run
          entities
          sale archive --older-than 520w",
+    ),
+    (
+        30,
+        "space create guestbook --read anyone --write manager,editor --take editor --ttl 7d --export
+         space import guestbook {folder}/guests.csv --key id
+         space put guestbook d 4 --ttl 1h --if-version 0
+         space get guestbook d
+         space delete guestbook d
+         space alter guestbook --index age --no-export --allow access
+         space limits guestbook --space-bytes 1GiB
+         space describe guestbook
+         space list
+         space query guestbook --prefix 1
+         space export guestbook --out {folder}/guests.jsonl
+         unit limits counter --entity-bytes 16MiB
+         unit failed vault
+         unit entities vault
+         unit show vault/account/acmeA:ann --limit 2
+         unit find vault/account all --prefix acmeA:
+         unit types vault --out {folder}/vault.d.ts
+         operator add cleo --read-only
+         operator list
+         operator revoke cleo",
     ),
 ];
 
