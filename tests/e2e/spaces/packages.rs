@@ -7,7 +7,7 @@ use test_support::modules::COUNTER;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::support::{Grid, TIMEOUT, grid, grid_command, text};
+use crate::support::{Grid, TIMEOUT, grid, grid_command, library_version, text};
 use crate::units::deploy;
 
 fn in_project(path: &str) -> PathBuf {
@@ -51,10 +51,10 @@ async fn run(command: &mut Command, data: &Path) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_installed_wheel_and_npm_package_run_the_guide() {
-    let version = concat!("\nversion = \"", env!("CARGO_PKG_VERSION"), "\"\n");
+    let version = format!("\nversion = \"{}\"\n", library_version());
     let project = std::fs::read_to_string(in_project("client/python/pyproject.toml"));
     assert!(
-        project.expect("a manifest").contains(version),
+        project.expect("a manifest").contains(&version),
         "the wheel needs{version}"
     );
     if websockets_wheel().is_none() {

@@ -96,6 +96,13 @@ pub(crate) fn is_on_path(program: &str) -> bool {
     std::env::split_paths(&folders).any(|folder| folder.join(program).is_file())
 }
 
+/// The version of the crates and clients, which is not the program's.
+pub(crate) fn library_version() -> String {
+    let manifest: toml::Table = include_str!("../../../Cargo.toml").parse().expect("TOML");
+    let version = manifest["workspace"]["package"]["version"].as_str();
+    version.expect("a version").to_owned()
+}
+
 /// Whether MediaMTX is installed. If not, the test reports itself as skipped.
 pub(crate) fn has_media_server() -> bool {
     let has = is_on_path("mediamtx");

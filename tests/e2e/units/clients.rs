@@ -293,7 +293,7 @@ async fn the_npm_package_installs_type_checks_and_runs_in_node() {
     let manifest = std::fs::read(app.join("node_modules/spacegrid-client/package.json"));
     let manifest: Value = serde_json::from_slice(&manifest.expect("installed")).expect("JSON");
     assert!(manifest["dependencies"]["ws"].is_string(), "{manifest}");
-    assert_eq!(manifest["version"], env!("CARGO_PKG_VERSION"));
+    assert_eq!(manifest["version"], crate::support::library_version());
 
     std::fs::write(app.join("main.ts"), include_str!("npm_user.ts")).expect("written");
     for (module, file) in [
