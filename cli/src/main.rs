@@ -13,6 +13,7 @@ use cli_platform::application::Build;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 const PLATFORM: Build = Build {
+    version: concat!(env!("CARGO_PKG_VERSION"), "+", env!("BUILT_FROM_COMMIT")),
     apps: &processing_unit::NoApps,
     web_files: web::FILES,
     app_web_files: &[],

@@ -33,6 +33,7 @@ mod memory;
 mod node;
 mod node_id;
 mod platform;
+mod program;
 mod proposer;
 mod raft;
 mod recovery;
@@ -81,6 +82,7 @@ pub use node::identity::NodeRecord;
 pub use node::{GridNode, NodeOptions, RunningNode};
 pub use node_id::NodeId;
 pub use platform::{Allocator, Utilisation, align_timers, register_allocator};
+pub use program::{program_version, set_program_version};
 pub use replica::halt::Halt;
 
 #[cfg(feature = "sim")]

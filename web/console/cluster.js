@@ -50,10 +50,11 @@ function nodeCard(node, { partitions, scale }, busiest) {
   return h(
     "li",
     { class: `node stack${node.version === null ? " down" : ""}`, "data-target": node.id },
-    h("div", { class: "head" }, h("h3", { title: [node.gateway, node.version].join(" ") }, `Node ${node.id} `, nodeBadge(node)), button(verb, action, node.id, `${verb} node ${node.id}`)),
+    h("div", { class: "head" }, h("h3", { title: node.gateway }, `Node ${node.id} `, nodeBadge(node)), button(verb, action, node.id, `${verb} node ${node.id}`)),
     hint(`Leads ${led.length} of ${held.length}${scale ? ` · ${count(rate)} commands/s` : ""}`),
     h("div", { class: "cells", role: "img", "aria-label": label }, cells),
     node.slowest_link ? hint(`Round trips up to ${count(Math.ceil(node.slowest_link.round_trip_us / 1000))} ms`) : false,
+    node.version !== null && hint(`Version ${node.version}, feature level ${node.feature_level}`),
     node.reasons.length > 0 && hint(capitalised(node.reasons[0])),
   );
 }

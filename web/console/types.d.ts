@@ -1,7 +1,7 @@
 /** The documents that the console reads. `cli/platform/src/monitor/` writes them. */
 export type Health = "healthy" | "degraded" | "read-only" | "unavailable";
 export interface Move { partition: number; from: number | null; to: number | null; reason: string }
-export interface GridNode { id: number; zone: string; state: string; version: string | null; health: Health; reasons: string[]; gateway: string; url?: string | null; tls_url?: string | null; reports_jobs?: boolean; slowest_link?: { node_id: number; round_trip_us: number } | null }
+export interface GridNode { id: number; zone: string; state: string; version: string | null; feature_level?: number | null; health: Health; reasons: string[]; gateway: string; url?: string | null; tls_url?: string | null; reports_jobs?: boolean; slowest_link?: { node_id: number; round_trip_us: number } | null }
 export interface Partition { id: number; health: Health; reasons: string[]; leader: number | null; replicas: number[]; moving: Move | null; commands_per_s: number | null }
 export interface Point { at_ms: number; requests: number; rejected: number; failed: number; p50_ms: number | null; p99_ms: number | null; connections: number; pump_lag_ms: number | null }
 export interface Objective { name: string; target_percent: number; within_ms?: number; requests: number; missed: number; budget_left_percent: number }

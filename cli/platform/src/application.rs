@@ -27,6 +27,8 @@ pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
 /// The parts that the binary was built with.
 #[derive(Clone, Copy, Debug)]
 pub struct Build {
+    /// With the commit after a `+`, as Semantic Versioning writes a build's metadata.
+    pub version: &'static str,
     pub apps: &'static dyn CliApplication,
     /// Only the binary embeds pages, so that editing one recompiles nothing else.
     pub web_files: &'static [(&'static str, &'static str)],

@@ -20,7 +20,7 @@ use crate::recovery::restore_args::RestoreArgs;
 
 /// Run and operate Spacegrid, a replicated in-memory data grid.
 #[derive(Debug, Parser)]
-#[command(name = "grid", version, after_help = EXIT_CODES, max_term_width = 100)]
+#[command(name = "grid", after_help = EXIT_CODES, max_term_width = 100)]
 struct Cli {
     #[command(flatten)]
     global: GlobalArgs,
@@ -30,9 +30,12 @@ struct Cli {
 
 /// The whole command line of a binary with these applications.
 pub fn definition(apps: &dyn CliApplication) -> clap::Command {
+    let level = Some(processing_unit::LEVEL_NEWEST);
+    let version = crate::version::describe(grid::program_version(), level);
+    let grid = Cli::command().version(&*version.leak());
     match apps.sql().has_apps() {
-        true => apps.extend_command_line(Cli::command()),
-        false => hide_app_options(Cli::command()),
+        true => apps.extend_command_line(grid),
+        false => hide_app_options(grid),
     }
 }
 

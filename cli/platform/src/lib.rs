@@ -30,6 +30,7 @@ pub mod security;
 pub mod status;
 pub mod supervise;
 mod telemetry;
+mod version;
 
 use std::process::ExitCode;
 
@@ -43,6 +44,7 @@ use application::Build;
 use cli::Command;
 
 pub fn main(build: Build) -> ExitCode {
+    grid::set_program_version(build.version);
     if commands::tools::load::is_help_request() {
         let output = Output { json: false };
         return failure::report_outcome(output, commands::tools::load::exec(build.features));

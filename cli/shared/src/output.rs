@@ -160,6 +160,12 @@ pub fn with_commas(number: u64) -> String {
     text
 }
 
+/// Formats a count with its noun, whose plural must end in a plain `s`.
+pub fn counted(count: impl ToString + Copy, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
 /// Joins items with `, `.
 pub fn comma_separated(items: impl IntoIterator<Item = impl ToString>) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();

@@ -456,7 +456,7 @@ impl Refresher {
     async fn turn(&mut self) -> Option<String> {
         let report = Heartbeat {
             url: self.announced.borrow_and_update().clone(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: crate::program_version().to_owned(),
             epoch: self.grid_view.current_map().map_or(0, |map| map.epoch),
             revocations: self.grid_view.revocations.borrow().serial(),
         };

@@ -106,7 +106,7 @@ impl Components {
         NodeStatus {
             node_id: self.node,
             grid_id: format!("{:032x}", self.grid_id),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: crate::program_version().to_owned(),
             rules_known: self.kind.feature_level(),
             rules_followed: self.resources.feature_level.load(Ordering::Relaxed),
             uptime_ms: whole_ms(platform::since(self.started)),

@@ -66,3 +66,13 @@ fn the_program_itself_carries_the_allocator_options() {
     let expected = r#"global variable malloc_conf): "thp:always,max_background_threads:1""#;
     assert!(sources.contains(expected), "{sources}");
 }
+
+#[test]
+fn the_program_names_its_version_commit_and_feature_level() {
+    let output = crate::support::grid_command().arg("--version").output();
+    let printed = String::from_utf8(output.expect("grid runs").stdout).expect("text");
+    let (version, commit) = (env!("CARGO_PKG_VERSION"), env!("BUILT_FROM_COMMIT"));
+    let level = processing_unit::LEVEL_NEWEST;
+    let expected = format!("grid {version} (commit {commit}, feature level {level})\n");
+    assert_eq!(printed, expected);
+}

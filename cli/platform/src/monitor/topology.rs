@@ -14,6 +14,8 @@ pub(super) struct NodeView<'a> {
     state: NodeState,
     /// `None` if the node did not answer.
     version: Option<&'a str>,
+    /// The highest that the node's build supports.
+    feature_level: Option<u16>,
     health: HealthState,
     reasons: &'a [String],
     /// The address for clients, which nodes may share.
@@ -60,6 +62,7 @@ pub(super) fn nodes<'a>(
             zone: &entry.zone,
             state: entry.state,
             version: status.map(|status| status.version.as_str()),
+            feature_level: status.map(|status| status.rules_known),
             health: health.map_or(HealthState::Unavailable, |health| health.state),
             reasons: health.map_or(&[][..], |health| &health.reasons),
             gateway: &entry.gateway_address,

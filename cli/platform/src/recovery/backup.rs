@@ -50,6 +50,9 @@ pub(crate) struct Manifest {
     pub(crate) created_at: String,
     /// The version of the build that made the backup.
     pub(crate) version: String,
+    /// The highest that this build supports. Absent before 1.0.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) feature_level: Option<u16>,
     /// One file per partition.
     pub(crate) files: Vec<BackupFile>,
     /// Whether the backup includes `ticket.key`.
@@ -78,7 +81,8 @@ impl Manifest {
             partitions: u32::try_from(files.len())?,
             no_apps: !has_apps,
             created_at: began.to_string(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: grid::program_version().to_owned(),
+            feature_level: Some(processing_unit::LEVEL_NEWEST),
             files,
             ticket_key: true,
             policy: policy.map(portable),

@@ -39,7 +39,7 @@ impl ProcessGauges {
 
     /// Updates the gauges.
     pub(crate) fn publish(&self) {
-        gauge!("grid_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1.0);
+        gauge!("grid_build_info", "version" => grid::program_version()).set(1.0);
         counter!("grid_log_lines_dropped_total").absolute(STDERR.dropped_lines());
         let now_s = jiff::Timestamp::now().as_second();
         for (label, file) in &self.certificates {

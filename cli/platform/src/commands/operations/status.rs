@@ -6,7 +6,7 @@ use clap::Args;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{clear_screen, comma_separated, plain, table, with_commas};
+use cli_shared::output::{clear_screen, comma_separated, counted, plain, table, with_commas};
 use comfy_table::{Cell, Color};
 use data_pump::database::explain;
 use data_pump::verify::{DatabaseError, DeadLetter, SqlCheckpoint, Verifier};
@@ -245,6 +245,7 @@ fn text(document: &Document) -> String {
         rest.push_str(&format!("node {node_id} was not started: {reason}\n"));
     }
     rest.push_str(&reasons(cluster));
+    rest.push_str(&feature_level(cluster));
     rest.push_str(&gateways(&document.gateways));
     rest.push_str(&rejected_connections(cluster));
     rest.push_str(&pump_text(cluster, database));
@@ -353,6 +354,18 @@ fn reasons(cluster: &ClusterStatus) -> String {
     text
 }
 
+fn feature_level(cluster: &ClusterStatus) -> String {
+    let active = cluster.statuses().map(|node| node.rules_followed).max();
+    let supported = cluster.statuses().map(|node| node.rules_known).min();
+    match active.zip(supported) {
+        Some((active, supported)) if supported > active => {
+            format!("feature level: {active}; the nodes that answer support {supported}\n")
+        }
+        Some((active, _)) => format!("feature level: {active}\n"),
+        None => String::new(),
+    }
+}
+
 fn gateways(gateways: &[GatewayEntry]) -> String {
     let line = |gateway: &GatewayEntry| {
         let (url, version) = (&gateway.url, &gateway.version);
@@ -366,8 +379,8 @@ fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
     let writers = cluster::active_writers(cluster.statuses());
     let mut text = match (database.state, &database.error) {
         ("running", _) => format!(
-            "database: running, {} changes dead-lettered\n",
-            database.dead_letters.len()
+            "database: running, {} dead-lettered\n",
+            counted(database.dead_letters.len(), "change")
         ),
         (state, Some(error)) => format!("database: {state} ({error})\n"),
         ("none", None)

@@ -274,6 +274,9 @@ fn manifest_text(manifest: &backup::Manifest) -> String {
     }
     format!(
         "grid {}, {} partitions, made {} by version {}\n{rows}",
-        manifest.grid_id, manifest.partitions, manifest.created_at, manifest.version
+        manifest.grid_id,
+        manifest.partitions,
+        manifest.created_at,
+        crate::version::describe(&manifest.version, manifest.feature_level)
     )
 }

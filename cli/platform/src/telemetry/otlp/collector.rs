@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use super::options::Options;
 
-const AGENT: &str = concat!("spacegrid/", env!("CARGO_PKG_VERSION"));
+const AGENT: &str = "Spacegrid";
 /// A longer message of the collector is truncated.
 const MESSAGE_CHARS_MAX: usize = 200;
 /// Shorter words of a header, such as `Basic`, are not treated as secrets.

@@ -128,7 +128,7 @@ impl Variables {
     fn resource(&mut self, instance: &str) -> BTreeMap<String, String> {
         let own = [
             ("service.name", "spacegrid"),
-            ("service.version", env!("CARGO_PKG_VERSION")),
+            ("service.version", grid::program_version()),
             ("service.instance.id", instance),
         ];
         let mut resource =
