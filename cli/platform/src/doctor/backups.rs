@@ -18,7 +18,10 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let Some((runner, clock_ms, status)) =
         nodes.iter().find(|(_, _, status)| status.is_scheduled())
     else {
-        if nodes.iter().any(|(_, _, status)| status.is_production) {
+        if nodes
+            .iter()
+            .any(|(_, _, status)| status.is_production || observed.is_for_production)
+        {
             findings.push(Finding {
                 code: "no_backup_schedule",
                 severity: Severity::Notice,

@@ -150,6 +150,7 @@ pub(crate) fn healthy() -> Observations {
         earlier_units: None,
         local_jobs: Vec::new(),
         ignores_grace: false,
+        is_for_production: false,
     };
     for id in NODES {
         set_writers(&mut observed, id, writers());

@@ -84,6 +84,7 @@ impl SlowObservations {
             earlier_units: None,
             local_jobs: Vec::new(),
             ignores_grace: false,
+            is_for_production: false,
         }
     }
 }

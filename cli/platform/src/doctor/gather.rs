@@ -154,6 +154,7 @@ pub(crate) async fn gather(
         earlier_units,
         local_jobs: read_local(context.data_dir.path()).unwrap_or_default(),
         ignores_grace: false,
+        is_for_production: false,
     })
 }
 

@@ -5,6 +5,7 @@ use grid::PostStatus;
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, UndecodedMessages};
 use crate::recovery::outbox_hold::{held_partitions, is_staging};
+use crate::status::production::ProductionStatus;
 
 /// Delivery takes milliseconds, so a message this old has no reachable receiver.
 const MESSAGE_WAIT_MS_MAX: u64 = 60_000;
@@ -15,6 +16,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     findings.extend(observed.unread.iter().filter_map(unread));
     findings.extend_from_slice(&observed.app_findings);
     for (id, status) in observed.statuses() {
+        let is_showcase = ProductionStatus::of(status).is_some_and(|node| node.is_showcase);
         let led = status
             .replicas
             .iter()
@@ -24,7 +26,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
             let post = &replica.post;
             findings.extend(message_mismatch(&subject, post));
             findings.extend(stuck_messages(&subject, post, status.clock_ms));
-            findings.extend(failed_jobs(&subject, post));
+            findings.extend(failed_jobs(&subject, post, is_showcase));
         }
     }
     findings.extend(held(observed));
@@ -96,7 +98,9 @@ fn unread(observed: &UndecodedMessages) -> Option<Finding> {
     })
 }
 
-fn failed_jobs(subject: &str, post: &PostStatus) -> Option<Finding> {
+fn failed_jobs(subject: &str, post: &PostStatus, is_showcase: bool) -> Option<Finding> {
+    let sample =
+        "this is the showcase, which makes one sample payment fail so that you can retry it";
     (post.errands_given_up > 0).then(|| Finding {
         code: "errands_given_up",
         severity: Severity::Warning,
@@ -105,7 +109,7 @@ fn failed_jobs(subject: &str, post: &PostStatus) -> Option<Finding> {
             "{} of its outbox jobs, such as payments, failed",
             post.errands_given_up
         ),
-        evidence: Vec::new(),
+        evidence: Vec::from_iter(is_showcase.then(|| sample.to_owned())),
         action: "`grid outbox list` says why; then `grid outbox retry --all`, or `retry` or `drop` for one job".to_owned(),
     })
 }

@@ -25,6 +25,7 @@ mod messaging;
 mod nodes;
 mod observations;
 mod placement;
+mod production;
 mod pumps;
 mod replicas;
 mod services;
@@ -59,6 +60,9 @@ pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     services::check(observed, &mut findings);
     unexplained(observed, &mut findings);
     jobs::check(observed, &mut findings);
+    if observed.is_for_production {
+        production::check(observed, &mut findings);
+    }
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     findings
 }

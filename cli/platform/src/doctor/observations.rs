@@ -153,6 +153,8 @@ pub(crate) struct Observations {
     pub(crate) local_jobs: Vec<JobStatus>,
     /// Whether a job's failure is reported within its grace period too.
     pub(crate) ignores_grace: bool,
+    /// Whether the production checklist applies.
+    pub(crate) is_for_production: bool,
 }
 
 impl Observations {

@@ -5,5 +5,6 @@ pub mod cluster;
 pub(crate) mod ignored_settings;
 pub mod jobs;
 pub(crate) mod placement;
+pub(crate) mod production;
 pub(crate) mod setup;
 pub(crate) mod sizes;

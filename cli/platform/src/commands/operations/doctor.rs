@@ -21,6 +21,9 @@ pub(crate) struct DoctorArgs {
     /// Also report background jobs that have only just begun to fail
     #[arg(long)]
     no_grace: bool,
+    /// Also check the production checklist: authentication, TLS, replicas, backups, payments
+    #[arg(long)]
+    production: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -36,6 +39,7 @@ struct Report {
 pub(crate) async fn run(build: Build, context: &Context, args: DoctorArgs) -> anyhow::Result<()> {
     let mut observed = gather(build.apps, context).await?;
     observed.ignores_grace = args.no_grace;
+    observed.is_for_production = args.production;
     let findings = examine(&observed);
     let report = Report {
         ok: findings

@@ -47,6 +47,7 @@ use crate::security::keys::{read_identity_key, read_server_keys};
 use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway};
 use crate::status::ignored_settings::{IgnoredSettings, SettingsContext};
 use crate::status::placement::Placement;
+use crate::status::production::ProductionStatus;
 use crate::status::setup::Setup;
 use crate::supervise::Instruction;
 use crate::telemetry::{ProcessGauges, Telemetry};
@@ -161,6 +162,7 @@ async fn run_until_end(
     );
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
+    ProductionStatus::attach(&node.client(), settings.clone(), args.demo_pages.is_some());
     if let Some(url) = &database_url {
         pump.start_external(url);
     }
