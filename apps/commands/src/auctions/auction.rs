@@ -192,7 +192,11 @@ async fn list(context: &Context, filters: &[(&str, Option<String>)]) -> anyhow::
                 auction.status.clone(),
                 price.to_string(),
                 auction.bids.to_string(),
-                auction.end_time.clone(),
+                // An auction that was closed early still has its planned end.
+                match auction.can_still_sell() {
+                    true => auction.end_time.clone(),
+                    false => String::new(),
+                },
             ]);
         }
         rows.to_string()
@@ -219,31 +223,45 @@ async fn show(context: &Context, auction_id: &str) -> anyhow::Result<()> {
                 if bid.withdrawn { "withdrawn" } else { "" }.to_owned(),
             ]);
         }
-        let mut text = format!("{}: {}", auction.title, auction.status);
-        if let Some(price) = &auction.current_price {
-            let leader = auction.leader.as_deref().unwrap_or("nobody");
-            text.push_str(&format!(", {price} by {leader}"));
-        }
-        text.push_str(&format!(
-            ", next at least {}, ends {}\n",
-            auction.minimum_next, auction.end_time
-        ));
+        let mut text = format!("{}: {}\n", auction.title, state_text(&auction));
         if let Some(Estimate { low, high }) = &auction.estimate {
             text.push_str(&format!("estimate: {low} to {high}\n"));
-        }
-        if let Some(outcome) = &auction.outcome {
-            text.push_str(&format!("outcome: {outcome}\n"));
         }
         format!("{text}\n{rows}")
     })
 }
 
+fn state_text(auction: &Auction) -> String {
+    let status = &auction.status;
+    let leading = auction.current_price.as_ref().zip(auction.leader.as_ref());
+    let leading = leading.map(|(price, leader)| format!("{leader} for {price}"));
+    match &auction.outcome {
+        Some(outcome) if outcome["sold"] == true => {
+            format!("{status}, sold to {}", leading.unwrap_or_default())
+        }
+        Some(outcome) => {
+            let reason = text_of(&outcome["reason"]).replace('_', " ");
+            format!("{status}, not sold ({reason})")
+        }
+        None if auction.can_still_sell() => format!(
+            "{status} until {}{}; the next bid must be at least {}",
+            auction.end_time,
+            leading.map_or(String::new(), |leading| format!(", going to {leading}")),
+            auction.minimum_next
+        ),
+        None => status.clone(),
+    }
+}
+
 async fn change_status(context: &Context, auction_id: &str, action: &str) -> anyhow::Result<()> {
     let path = format!("/v1/auctions/{}/{action}", escape(auction_id));
     let response: Value = context.api()?.post(&path, &json!({}), None).await?;
-    context.output.result(&response, || {
-        format!("auction {auction_id} is {}", text_of(&response["status"]))
-    })
+    context
+        .output
+        .result(&response, || match text_of(&response["status"]) {
+            "ended" => format!("auction {auction_id} has ended"),
+            status => format!("auction {auction_id} is {status}"),
+        })
 }
 
 fn text_of(value: &Value) -> &str {

@@ -162,7 +162,7 @@ pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow:
     context.data_dir.remember_event(&event.event_id);
     context.output.result(&created, || {
         format!(
-            "created event {} with {} seats\nload it: grid load onsale --rate 1000 --duration 10s",
+            "created event {} with {} seats",
             event.event_id,
             with_commas(event.seats)
         )

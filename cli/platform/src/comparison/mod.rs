@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
-use cli_shared::output::Output;
+use cli_shared::output::{Output, counted};
 use data_pump::database::explain;
 use data_pump::pump::{OperatorError, PumpOperator};
 use data_pump::verify::{DatabaseError, Verifier};
@@ -166,8 +166,12 @@ pub(crate) fn describe_scope(counts: Option<ComparedCounts>) -> String {
     counts.map_or(
         "the rows of deployed units and spaces".to_owned(),
         |counts| {
-            let (events, auctions, items) = (counts.events, counts.auctions, counts.items);
-            format!("{events} sales, {auctions} auctions and {items} items")
+            format!(
+                "{}, {} and {}",
+                counted(counts.events, "event"),
+                counted(counts.auctions, "auction"),
+                counted(counts.items, "item")
+            )
         },
     )
 }

@@ -100,7 +100,10 @@ fn text(report: &Report) -> String {
     for partition in &report.partitions {
         rows.add_row([
             partition.partition.to_string(),
-            format!("{} to {}", partition.from_index + 1, partition.to_index),
+            match partition.to_index > partition.from_index {
+                true => format!("{} to {}", partition.from_index + 1, partition.to_index),
+                false => "none".to_owned(),
+            },
             with_commas(partition.verified_changes),
             with_commas(partition.dead_lettered_changes),
             with_commas(partition.roots),

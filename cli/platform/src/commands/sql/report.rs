@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::table;
+use cli_shared::output::{counted, table};
 use cli_shared::writers::Writers;
 use comfy_table::CellAlignment;
 use data_pump::SqlApplication;
@@ -217,7 +217,7 @@ fn show(
         } else {
             ""
         };
-        format!("{shown}\n{} rows{more}", rows.rows.len())
+        format!("{shown}\n{}{more}", counted(rows.rows.len(), "row"))
     })
 }
 

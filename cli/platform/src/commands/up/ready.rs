@@ -6,7 +6,7 @@ use std::time::Duration;
 use cli_shared::admin_token;
 use cli_shared::context::Context;
 use cli_shared::data_dir::{GatewayPort, GridFile, NodeEntry};
-use cli_shared::output::Output;
+use cli_shared::output::{Output, counted};
 use cli_shared::quick_build;
 use grid_core::restore::is_staging_id;
 use serde_json::json;
@@ -163,7 +163,7 @@ impl Ready<'_> {
     fn text(&self, summary: &Summary) -> String {
         let (all, started) = (self.grid.nodes.len(), self.started_nodes().count());
         let nodes = match started == all {
-            true => format!("{all} nodes"),
+            true => counted(all, "node"),
             false => format!("{started} of {all} nodes"),
         };
         let mut text = format!(
