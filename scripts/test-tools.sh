@@ -135,7 +135,7 @@ want_main_test_tools() {
 want_other_test_tools() {
     PATH="$PATH:/usr/sbin:$PWD/target/kubernetes/bin"
     local tool
-    for tool in ip:iproute2 nft:nftables prlimit:util-linux; do
+    for tool in ip:iproute2 nft:nftables prlimit:util-linux ffmpeg:ffmpeg; do
         have "${tool%:*}" || want_package "${tool#*:}"
     done
     want_promtool

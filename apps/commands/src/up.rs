@@ -1,6 +1,6 @@
 //! The applications' part of `grid up`: the sandbox, the media server, the demo and the showcase.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::convert::Infallible;
 
 use anyhow::Context as _;
@@ -38,7 +38,7 @@ pub(crate) struct UpArgs {
     /// Start MediaMTX on free loopback ports, for the video of live sales
     #[arg(long)]
     video: bool,
-    /// Number of demo shows, and of lots in each sale, that get pictures
+    /// Number of demo shows, and of lots in each sale, that get pictures; 0 also leaves out the showcase's test video
     #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "samples")]
     demo_pictures: usize,
 }
@@ -51,6 +51,7 @@ struct Services {
     video: Video,
     showcase: Option<Showcase>,
     demo: OnceCell<Demo>,
+    has_pictures: Cell<bool>,
 }
 
 pub(crate) async fn start(startup: Startup<'_>) -> anyhow::Result<Box<dyn Extension>> {
@@ -71,6 +72,7 @@ pub(crate) async fn start(startup: Startup<'_>) -> anyhow::Result<Box<dyn Extens
             false => None,
         },
         demo: OnceCell::new(),
+        has_pictures: Cell::new(false),
     }))
 }
 
@@ -121,7 +123,21 @@ impl Extension for Services {
                 },
                 is_showcase: self.showcase.is_some(),
             };
-            let demo = Box::pin(demo::create(&context.api()?, &context.data_dir, options)).await?;
+            let api = context.api()?;
+            let demo = Box::pin(demo::create(&api, &context.data_dir, options)).await?;
+            // The showcase's first page must have its pictures, but a database that does not answer must not delay the start.
+            if self.showcase.is_some()
+                && matches!(
+                    database,
+                    DatabaseState::Running {
+                        version: Some(_),
+                        ..
+                    }
+                )
+            {
+                Box::pin(demo.add_pictures(&api)).await;
+                self.has_pictures.set(true);
+            }
             self.demo.get_or_init(|| demo);
             Ok(())
         })
@@ -140,26 +156,45 @@ impl Extension for Services {
                 if quick_build::IS_QUICK { 100 } else { 1_000 }
             ),
         };
+        let mut services = self.video.text();
+        if self.showcase.is_some()
+            && matches!(self.video, Video::Local(_))
+            && self.video.encoder().is_none()
+        {
+            services.push_str(
+                "              with FFmpeg installed, the live room would show a test video\n",
+            );
+        }
         Summary {
             fields: vec![
                 ("video", self.video.document()),
                 ("demo", demo.map(Demo::document).into()),
             ],
-            services: self.video.text(),
+            services,
             next_steps,
         }
     }
 
     fn after_ready<'a>(&'a self, context: &'a Context) -> Task<'a, ()> {
         Box::pin(async move {
-            if let Some(demo) = self.demo.get() {
-                let api = context.api()?;
-                match &self.showcase {
-                    Some(showcase) => Box::pin(showcase.run(context, api, demo)).await?,
-                    None => Box::pin(demo.complete(&api)).await,
+            let Some(demo) = self.demo.get() else {
+                return Ok(());
+            };
+            let api = context.api()?;
+            let pictures = async {
+                if !self.has_pictures.get() {
+                    Box::pin(demo.add_pictures(&api)).await;
                 }
-            }
-            Ok(())
+            };
+            let rest = async {
+                let Some(showcase) = &self.showcase else {
+                    Box::pin(demo.fund_promoter(&api)).await;
+                    return Ok(());
+                };
+                let ffmpeg = self.video.encoder().filter(|_| self.demo_pictures > 0);
+                Box::pin(showcase.run(context, context.api()?, demo, ffmpeg.as_deref())).await
+            };
+            tokio::join!(pictures, rest).1
         })
     }
 }

@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use crate::support::{Grid, has_media_server, is_running, person, sigkill, text, wait_for};
+use crate::support::{
+    Grid, has_media_server, is_on_path, is_running, person, sigkill, text, wait_for,
+};
 
 /// The default user of the command line, who hosts the demo's sales.
 const OPERATOR: Uuid = Uuid::from_u128(0x0e7a_7042_0000_4000_8000_0000_0000_0001);
@@ -177,4 +179,72 @@ async fn the_showcase_guards_its_video_and_hands_its_sale_over() {
         (!is_running(pid)).then_some(())
     })
     .await;
+}
+
+#[tokio::test]
+async fn the_showcase_starts_with_its_pictures_and_a_test_video_that_gives_way() {
+    if !has_media_server() {
+        return;
+    }
+    if !is_on_path("ffmpeg") {
+        return test_support::skip!("the test video, because ffmpeg is not on the PATH");
+    }
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let arguments = [
+        "--showcase",
+        "--nodes=1",
+        "--partitions=2",
+        "--demo-pictures=1",
+    ];
+    let grid = Grid::up_with_env(folder.path(), &arguments, &[]);
+    if !grid.has_database() {
+        return;
+    }
+    let list = grid.get("/v1/saleroom/sales", person(1)).await;
+    let sales = list["sales"].as_array().expect("a list").iter();
+    assert_eq!(
+        sales.filter(|sale| sale["picture"].is_string()).count(),
+        3,
+        "{list}"
+    );
+
+    let showcase = Showcase {
+        sale_id: text(&grid.ready["demo"]["live_sale_id"]).to_owned(),
+        grid,
+        http: http_client::plain(),
+    };
+    // A finished segment shows that the stream has run for longer than the server needs to notice it.
+    let recordings = folder
+        .path()
+        .join(format!("video/recordings/{}_1", showcase.sale_id));
+    wait_for("a segment of the test video is hashed", async || {
+        let mut files = std::fs::read_dir(&recordings).ok()?.flatten();
+        files.find(|file| file.path().extension().is_some_and(|it| it == "sha256"))
+    })
+    .await;
+    let (_, publisher) = showcase.post(OPERATOR, "video-key", json!({})).await;
+    // An empty offer passes the access check, and is then not acceptable.
+    let offer = showcase
+        .status(Method::POST, text(&publisher["whip_url"]))
+        .await;
+    assert_eq!(offer, Some(406));
+
+    let version =
+        text(&showcase.grid.run(&["status"]).done()["nodes"][0]["status"]["version"]).to_owned();
+    assert_eq!(
+        version,
+        concat!(env!("CARGO_PKG_VERSION"), "+", env!("BUILT_FROM_COMMIT"))
+    );
+    let doctor = showcase.grid.run(&["doctor", "--production"]);
+    let findings = doctor.json["findings"].as_array().expect("a list");
+    for code in [
+        "no_authentication",
+        "demo_grid",
+        "too_few_replicas",
+        "no_backup_schedule",
+    ] {
+        let found = findings.iter().find(|finding| finding["code"] == code);
+        assert_eq!(found.expect(code)["severity"], "warning");
+    }
+    showcase.grid.stop().await;
 }

@@ -215,11 +215,6 @@ pub(crate) async fn create(
 }
 
 impl Demo {
-    /// Adds pictures and the promoter's budget after the grid is ready. Failures are only logged.
-    pub(crate) async fn complete(&self, api: &Api) {
-        tokio::join!(self.fund_promoter(api), self.add_pictures(api));
-    }
-
     pub(crate) async fn fund_promoter(&self, api: &Api) {
         if self.options.uses_payment_sandbox
             && let Some(charity) = &self.charity
@@ -229,13 +224,14 @@ impl Demo {
         }
     }
 
+    /// Failures are only logged.
     pub(crate) async fn add_pictures(&self, api: &Api) {
         for show in self.shows.iter().take(self.options.pictures_max) {
             if let Err(error) = show.add_pictures(api).await {
                 tracing::warn!("a show of the demo stays without its poster: {error:#}");
             }
         }
-        for sale in self.charity.iter().chain(&self.sale) {
+        for sale in self.live.iter().chain(&self.charity).chain(&self.sale) {
             if let Err(error) = sale.add_pictures(api, self.options.pictures_max).await {
                 return tracing::warn!("lots of the demo stay without pictures: {error:#}");
             }

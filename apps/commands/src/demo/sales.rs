@@ -1,4 +1,4 @@
-//! The sales with lots of `grid up --demo`. The slow steps, uploading pictures and funding the promoter, run after the grid is ready.
+//! The sales with lots of `grid up --demo`. Uploading their pictures and funding the promoter are separate steps, because they are slow.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

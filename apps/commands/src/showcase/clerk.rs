@@ -1,5 +1,6 @@
 //! The live sale of `grid up --showcase`, and the scripted clerk who conducts it until a person takes over.
 
+use std::path::Path;
 use std::time::Duration;
 
 use app_rules::auctions::saleroom::{ClerkAction, LivePhase, LotNow, RingStatus, Rings};
@@ -8,6 +9,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::test_video;
 use crate::client::rejection_code;
 use crate::demo::sales::Sale;
 
@@ -115,19 +117,21 @@ impl Clerk<'_> {
     }
 }
 
-/// Conducts `first`, then one new sale after another. `pictures_max` is the number of lots that get pictures.
+/// Conducts `first`, then one new sale after another. `pictures_max` is the number of lots that get pictures in the new ones.
 pub(super) async fn run(
     api: &Api,
     user: Uuid,
     first: &Sale,
-    pictures_max: usize,
+    (pictures_max, ffmpeg): (usize, Option<&Path>),
     announce: impl Fn(Uuid),
 ) -> anyhow::Result<()> {
-    let mut successor = None;
+    let mut successor: Option<Sale> = None;
     for _ in 0..SALES_MAX {
         let sale = successor.as_ref().unwrap_or(first);
         announce(sale.id);
-        if let Err(error) = sale.add_pictures(api, pictures_max).await {
+        if let Some(new) = &successor
+            && let Err(error) = new.add_pictures(api, pictures_max).await
+        {
             tracing::warn!("the live lots have no pictures: {error:#}");
         }
         let clerk = Clerk {
@@ -135,7 +139,11 @@ pub(super) async fn run(
             user,
             sale_id: sale.id,
         };
-        match clerk.conduct().await? {
+        let end = tokio::select! {
+            end = clerk.conduct() => end?,
+            never = test_video::run(api, ffmpeg, sale.id) => match never {},
+        };
+        match end {
             End::TakenOver => return clerk.call("announce", json!({})).await.map(drop),
             End::SaleEnded => successor = Some(Sale::live(api).await?),
         }

@@ -14,8 +14,10 @@ mod failed_payment;
 mod progress;
 mod scenarios;
 mod server;
+mod test_video;
 mod world;
 
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
@@ -83,8 +85,14 @@ impl Showcase {
         })
     }
 
-    /// Runs until the grid stops.
-    pub(crate) async fn run(&self, context: &Context, api: Api, demo: &Demo) -> anyhow::Result<()> {
+    /// Runs until the grid stops. `ffmpeg` publishes the test video.
+    pub(crate) async fn run(
+        &self,
+        context: &Context,
+        api: Api,
+        demo: &Demo,
+        ffmpeg: Option<&Path>,
+    ) -> anyhow::Result<()> {
         let token = context
             .admin_token()?
             .context("the showcase needs the admin token")?;
@@ -94,12 +102,16 @@ impl Showcase {
             .take()
             .context("the showcase runs already")?;
         let world = Arc::new(ShowcaseEnv::new(api, demo, self.switches.clone())?);
-        let (api, pictures_max) = (&world.api, demo.options.pictures_max);
+        let api = &world.api;
         let conducting = async {
             if let Some(live) = &demo.live
-                && let Err(error) = clerk::run(api, context.user, live, pictures_max, |sale| {
-                    *world.live_sale.lock() = sale
-                })
+                && let Err(error) = clerk::run(
+                    api,
+                    context.user,
+                    live,
+                    (demo.options.pictures_max, ffmpeg),
+                    |sale| *world.live_sale.lock() = sale,
+                )
                 .await
             {
                 tracing::warn!("the scripted clerk has stopped: {error:#}");
@@ -122,7 +134,6 @@ impl Showcase {
             ),
             Box::pin(conducting),
             Box::pin(paying),
-            Box::pin(demo.add_pictures(api)),
             Box::pin(crowd::run(&world, demo)),
         );
         served

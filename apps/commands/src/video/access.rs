@@ -17,8 +17,8 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
-use super::ring_of;
 use super::streams::Streams;
+use super::{PLACEHOLDER_PARAMETER, ring_of};
 
 /// The longest clip, in seconds.
 const CLIP_S_MAX: f64 = 900.0;
@@ -128,6 +128,9 @@ impl Access<'_> {
         if attempt.action == "publish" && self.streams.is_delivering(path) {
             tracing::info!(path, "a publisher is rejected, because another is on air");
             return false;
+        }
+        if attempt.action == "publish" && attempt.parameters(PLACEHOLDER_PARAMETER).count() > 0 {
+            self.streams.set_placeholder(attempt.id.clone());
         }
         !attempt.counts_as_viewer() || self.streams.admit_viewer(path)
     }

@@ -1,13 +1,14 @@
 //! The media server of `grid up`, on free loopback ports.
 
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 
 use cli_platform::supervise::free_ports;
 use cli_shared::context::Context;
 use grid_config::VideoSettings;
 use serde_json::{Value, json};
 
-use crate::video::MediaServer;
+use crate::video::{MediaServer, find_on_path};
 
 #[derive(Debug)]
 pub(crate) enum Video {
@@ -62,6 +63,11 @@ impl Video {
         values
             .map(|(name, value)| (format!("{prefix}VIDEO__{name}"), value))
             .to_vec()
+    }
+
+    /// FFmpeg, if it is installed and the media server runs here.
+    pub(crate) fn encoder(&self) -> Option<PathBuf> {
+        find_on_path("ffmpeg").filter(|_| matches!(self, Self::Local(_)))
     }
 
     /// Never returns: the grid continues if the media server fails.

@@ -40,6 +40,8 @@ use streams::Streams;
 use version::Version;
 
 const PROGRAM: &str = "mediamtx";
+/// A publisher with this query parameter gives way to any other.
+pub(crate) const PLACEHOLDER_PARAMETER: &str = "placeholder";
 /// The pause between two checks of the streams, the free space and the finished recordings.
 const CHECK_PAUSE: Duration = Duration::from_secs(1);
 /// With production's settings, a copy would take its ports, and mark its recordings as finished and logged.
@@ -66,13 +68,16 @@ fn ring_of(path: &str) -> Option<(Uuid, u32)> {
     (path == format!("{sale_id}_{ring}")).then_some((sale_id, ring))
 }
 
+fn find_on_path(program: &str) -> Option<PathBuf> {
+    let folders = std::env::var_os("PATH")?;
+    let mut paths = std::env::split_paths(&folders).map(|folder| folder.join(program));
+    paths.find(|path| path.is_file())
+}
+
 fn find_program(named: Option<&Path>) -> Result<PathBuf, Failure> {
-    let folders = std::env::var_os("PATH").unwrap_or_default();
     let found = match named {
         Some(named) => Some(named.to_owned()).filter(|path| path.is_file()),
-        None => std::env::split_paths(&folders)
-            .map(|folder| folder.join(PROGRAM))
-            .find(|path| path.is_file()),
+        None => find_on_path(PROGRAM),
     };
     found.and_then(|path| std::path::absolute(path).ok()).ok_or_else(|| {
         let place = named.map_or("on the PATH".to_owned(), |path| format!("at {}", path.display()));

@@ -109,6 +109,8 @@ pub(super) struct Streams {
     viewers_max: u32,
     http: reqwest::Client,
     state: Mutex<State>,
+    /// The ID of the latest publisher that gives way to any other.
+    placeholder: Mutex<Option<String>>,
 }
 
 impl Streams {
@@ -120,6 +122,7 @@ impl Streams {
             viewers_max,
             http: http.timeout(REQUEST_TIMEOUT).build()?,
             state: Mutex::default(),
+            placeholder: Mutex::default(),
         })
     }
 
@@ -128,8 +131,15 @@ impl Streams {
         Sha256::digest(password) == Sha256::digest(&self.password)
     }
 
+    pub(super) fn set_placeholder(&self, id: Option<String>) {
+        *self.placeholder.lock() = id;
+    }
+
+    /// Whether a publisher other than the placeholder is on air.
     pub(super) fn is_delivering(&self, path: &str) -> bool {
-        self.state.lock().is_delivering(path, Instant::now())
+        let state = self.state.lock();
+        let publisher = state.streams.get(path).map(|it| &it.publisher.id);
+        publisher != self.placeholder.lock().as_ref() && state.is_delivering(path, Instant::now())
     }
 
     /// MediaMTX's own `maxReaders` cannot do this, because from 1.18 on it also counts the HLS viewers.

@@ -1,27 +1,18 @@
 //! Takes the README's pictures of a fresh showcase. This is a tool for `scripts/readme-pictures`, and runs in the test harness
 //! only to share the browser driver.
 
-use super::{DESKTOP, click, shows};
+use super::{click, shows};
 use crate::support::browser::{Browser, chromium};
 use crate::support::{Grid, text};
 
 async fn capture_live_room(grid: &Grid, browser: &Browser) {
     let (site, sale) = (grid.gateway(0), text(&grid.ready["demo"]["live_sale_id"]));
-    let url = format!("{site}/clerk/{sale}?manager");
-    let mut clerk = browser.page(&url, DESKTOP).await;
-    clerk
-        .until("document.readyState === 'complete' && document.getElementById('main').ariaBusy !== 'true'")
-        .await;
-    click(&mut clerk, "#publish-test").await;
-    clerk.until(&shows("#publish-state", "On air")).await;
-
     let url = format!("{site}/live/{sale}");
     let mut room = browser.page(&url, (1_280, 720)).await;
     room.until("document.getElementById('player-video').currentTime > 6")
         .await;
     room.until(&shows("#main", "Floor bid")).await;
     room.screenshot("live-room.png").await;
-    clerk.close().await;
     room.close().await;
 }
 
