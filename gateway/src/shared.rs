@@ -80,6 +80,11 @@ impl Shared {
         self.overload.prioritise(caller.address);
     }
 
+    /// Like [`Self::prioritise`], for a step that can be repeated freely: it adds nothing to a caller who has priority.
+    pub fn keep_prioritised(&self, caller: &Caller) {
+        self.overload.keep_prioritised(caller.address);
+    }
+
     /// The application's own state.
     ///
     /// # Panics

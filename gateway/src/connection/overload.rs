@@ -46,6 +46,8 @@ const VISITOR_SLOTS_DIVISOR: usize = 3;
 const ALLOWANCE_LIFETIME: Duration = Duration::from_secs(1_800);
 /// Enough to edit a basket and load its tickets. It bounds the load of others who share the address.
 const ALLOWANCE_REQUESTS_MAX: u32 = 64;
+/// An allowance regains one request in this time. Otherwise a long wait for the payment page would leave nothing for the return.
+const ALLOWANCE_REFILL: Duration = Duration::from_secs(2);
 const ALLOWANCES_MAX: usize = 65_536;
 
 /// The fixed-point value of a share of 100 %.
@@ -86,7 +88,8 @@ pub(super) struct FirstRequest;
 /// The requests that an address may still make despite an overload.
 #[derive(Clone, Copy, Debug)]
 struct Allowance {
-    requests: u32,
+    /// Each request moves this time on by [`ALLOWANCE_REFILL`].
+    full_at: Instant,
     until: Instant,
 }
 
@@ -141,23 +144,34 @@ impl Overload {
 
     /// Grants the address a new [`Allowance`].
     pub(crate) fn prioritise(&self, address: IpAddr) {
+        let now = Instant::now();
         let allowance = Allowance {
-            requests: ALLOWANCE_REQUESTS_MAX,
-            until: Instant::now() + ALLOWANCE_LIFETIME,
+            full_at: now,
+            until: now + ALLOWANCE_LIFETIME,
         };
         self.allowances.insert(address, allowance);
     }
 
+    /// Grants an [`Allowance`] unless the address has one.
+    pub(crate) fn keep_prioritised(&self, address: IpAddr) {
+        let allowance = self.allowances.get(address);
+        if allowance.is_none_or(|allowance| allowance.until <= Instant::now()) {
+            self.prioritise(address);
+        }
+    }
+
     /// Simultaneous requests on several threads may count as one.
     fn use_allowance(&self, address: IpAddr, now: Instant) -> bool {
-        match self.allowances.get(address) {
-            Some(mut allowance) if allowance.requests > 0 && now < allowance.until => {
-                allowance.requests -= 1;
-                self.allowances.insert(address, allowance);
-                true
-            }
-            _ => false,
+        let Some(mut allowance) = self.allowances.get(address) else {
+            return false;
+        };
+        allowance.full_at = allowance.full_at.max(now) + ALLOWANCE_REFILL;
+        let is_within = allowance.full_at <= now + ALLOWANCE_REFILL * ALLOWANCE_REQUESTS_MAX;
+        let is_allowed = is_within && now < allowance.until;
+        if is_allowed {
+            self.allowances.insert(address, allowance);
         }
+        is_allowed
     }
 
     /// # Errors
@@ -295,7 +309,23 @@ mod tests {
         assert_eq!(admitted(buyer, Duration::ZERO), 100);
         assert_eq!(admitted(visitor, DELAY_TARGET), 0);
         assert!(!overload.use_allowance(buyer, Instant::now() + ALLOWANCE_LIFETIME));
-        assert_eq!(admitted(buyer, DELAY_TARGET), 64);
+        assert!((64..100).contains(&admitted(buyer, DELAY_TARGET)));
+    }
+
+    #[test]
+    fn a_used_allowance_refills_with_time_and_not_by_being_kept() {
+        let (overload, buyer) = (Overload::new(1, 1_000), IpAddr::from([192, 0, 2, 1]));
+        overload.keep_prioritised(buyer);
+        let now = Instant::now();
+        let allowed = |after_s: u64| {
+            let at = now + Duration::from_secs(after_s);
+            (0..100)
+                .filter(|_| overload.use_allowance(buyer, at))
+                .count()
+        };
+        assert_eq!(allowed(0), 64);
+        overload.keep_prioritised(buyer);
+        assert_eq!([0, 30, 1_000].map(allowed), [0, 15, 64]);
     }
 
     #[test]

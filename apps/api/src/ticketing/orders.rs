@@ -139,11 +139,14 @@ async fn checkout_queue(
     let (entity, by) = (query.event_id.0, context.by.caller.actor());
     let query = order::Query::Queue { query, by };
     match query_entity(context, entity, query.into()).await? {
-        Answer::Tickets(order::Answer::Queue(queue)) => queue.ok_or_else(|| {
-            Failure::not_found(
-                "name one of your orders in `order_id`, or an event whose staff you belong to",
-            )
-        }),
+        Answer::Tickets(order::Answer::Queue(Some(queue))) => {
+            // The buyer may have checked out at another gateway.
+            context.shared.keep_prioritised(&context.by.caller);
+            Ok(queue)
+        }
+        Answer::Tickets(order::Answer::Queue(None)) => Err(Failure::not_found(
+            "name one of your orders in `order_id`, or an event whose staff you belong to",
+        )),
         _ => Err(Failure::unexpected("expected a checkout queue")),
     }
 }

@@ -20,7 +20,7 @@ use tokio_util::either::Either;
 use uuid::Uuid;
 
 use crate::harness::endpoint::{Connection, Endpoint};
-use crate::harness::http_pool::{HttpPool, retry_after};
+use crate::harness::http_pool::{HttpError, HttpPool, retry_after};
 use crate::harness::seeded_rng::SeededRng;
 
 /// These four are those of the JavaScript client.
@@ -39,6 +39,10 @@ const ATTEMPTS_MAX: u32 = 32;
 const READ_BUFFER_BYTES: usize = 4_096;
 
 pub(super) type WebSocket = WebSocketStream<Either<TcpStream, Box<TlsStream<TcpStream>>>>;
+
+fn is_refusal(error: &std::io::Error) -> bool {
+    error.kind() == std::io::ErrorKind::ConnectionRefused
+}
 
 /// When a page stops retrying a request.
 pub(super) struct Deadline {
@@ -92,7 +96,7 @@ impl Cached {
 
 pub(super) struct Network {
     pool: HttpPool,
-    /// Selects the gateway. It grows after a failure, as a load balancer would move on.
+    /// Selects the gateway. It grows when that one is down, as with a load balancer that chooses by the client's address.
     gateway: usize,
     /// At most one entry for each path of the visit.
     cache: BTreeMap<String, Cached>,
@@ -147,9 +151,9 @@ impl Network {
         pause
     }
 
-    pub(super) fn fail_over(&mut self) {
+    pub(super) fn count_failure(&mut self, is_gateway_down: bool) {
         self.failures += 1;
-        self.gateway += 1;
+        self.gateway += usize::from(is_gateway_down);
     }
 
     fn request(&self, method: &Method, path: &str, key: Uuid) -> (Builder, Bytes) {
@@ -205,8 +209,10 @@ impl Network {
             }
             let responses = join_all(sending).await;
             let mut requested: Option<Duration> = None;
-            let (mut has_failed, mut is_overloaded) = (false, false);
+            let (mut has_failed, mut is_down, mut is_overloaded) = (false, false, false);
             for (path, response) in std::mem::take(&mut paths).into_iter().zip(responses) {
+                is_down |=
+                    matches!(&response, Ok(Err(HttpError::Connect(error))) if is_refusal(error));
                 let Ok(Ok(response)) = response else {
                     has_failed = true;
                     paths.push(path);
@@ -239,7 +245,7 @@ impl Network {
                 return Ok(last_body);
             }
             if has_failed {
-                self.fail_over();
+                self.count_failure(is_down);
             }
             let pause = requested.unwrap_or_else(|| self.backoff(attempt));
             sleep(self.retry_pause(&mut deadline, pause, is_overloaded)).await;
@@ -276,7 +282,7 @@ impl Network {
                 Err(elapsed) => anyhow::Error::from(elapsed),
             };
             ensure!(attempt < ATTEMPTS_MAX, "cannot open a WebSocket: {error}");
-            self.fail_over();
+            self.count_failure(error.downcast_ref().is_some_and(is_refusal));
             sleep(self.backoff(attempt)).await;
             attempt += 1;
         }

@@ -257,7 +257,7 @@ impl Tab {
         };
         if let Some(pause) = reconnect_after {
             self.socket = None;
-            self.network.fail_over();
+            self.network.count_failure(false);
             sleep(pause).await;
         }
         Ok(())
