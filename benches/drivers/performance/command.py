@@ -49,7 +49,7 @@ def command_line() -> argparse.ArgumentParser:
     )
     add = parser.add_argument
     add("parts", nargs="*", metavar="PART", help="[all whose programs exist]")
-    add("--profile", choices=PROFILES, help="of GRID and BEFORE [the name of GRID's folder]")
+    add("--profile", choices=PROFILES, help="of GRID and RELEASED [the name of GRID's folder]")
     add("--results", type=Path, default=Path("target/performance"), metavar="DIR", help="[%(default)s]")
     add("--again", action="store_true", help="measure the parts again although they have results")
     add("--no-page", action="store_true", help="leave the page as it is")
@@ -61,12 +61,10 @@ def command_line() -> argparse.ArgumentParser:
         ("seconds", None, "of each run in a pair, or of a crowd's minute [2 to 60, by part]"),
         ("probe-seconds", 20, "of each probe in a search"),
         ("guess", 5000, "the first rate of `search`"),
-        ("before-guess", 3000, "the first rate of `search-before`"),
-        ("open-guess", 13_000, "the first rate of `search-open` and `search-open-before`"),
-        ("rate", None, f"of `run` [saturated], `long-sale` [{LONG_SALE_RATE}], `confirm` and `sustained` [searched]"),
-        ("before-rate", None, "the baseline's rate in `sustained` [from its search]"),
+        ("open-guess", 13_000, "the first rate of `search-open`"),
+        ("rate", None, f"of `run` [saturated], `long-sale` [{LONG_SALE_RATE}] and `confirm` [searched]"),
         ("open-rate", None, "of `confirm-open` [from its search]"),
-        ("moderate-rate", MODERATE.rate, "of `one-sale` and `hundred-sales`"),
+        ("moderate-rate", MODERATE.rate, "of `moderate`"),
         ("buyers", 20_000, "of the three `crowd` parts"),
     ):
         add(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} [{default}]" if default else text)

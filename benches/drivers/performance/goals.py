@@ -14,44 +14,41 @@ from page_tables import at
 from tables import table
 
 from .stages import stages_table
-from .store import BEFORE, DIST, OURS, RELEASED, Results
+from .store import OURS, RELEASED, Results
 
-# The commit to which the goals refer.
-BASELINE = "ad812fe"
 CONFIRMATION_S = 600
 # Over a shorter time, single snapshots and changes of event decide the trend of the memory.
 TREND_MIN_S = 120
 RATE_GOAL_PER_S = 10_000
 P50, P99 = "figures.latency.p50_ms", "figures.latency.p99_ms"
+HEAP_PARTS = {
+    "records": "idempotency records",
+    "feeds": "change feeds",
+    "other": "tickets, halls, connections and caches",
+    "unallocated": "stacks and the allocator's free pages",
+}
 
 
 @dataclass(frozen=True)
 class Goal:
-    """A bound for the median ratio of two sides."""
+    """A bound for the median ratio of this build to another side."""
 
     title: str
     part: str
     figure: str
+    other_side: str
     least: float = 0
     most: float = inf
-    sides: tuple[str, str] = (OURS, BEFORE)
 
 
-MODERATE_PARTS = ("one-sale", "hundred-sales")
 WORKER_PARTS = ("workers", "workers-steady")
 GOALS = [
-    Goal("successful requests/s", "sustained", "succeeded_per_s", least=1.5),
-    *(Goal("pump and PostgreSQL, µs", part, "sql.total_us", most=0.6) for part in ("sustained", *MODERATE_PARTS)),
-    *(Goal("nodes, µs", part, "nodes_us", most=0.6) for part in MODERATE_PARTS),
-    *(Goal("p50, ms", part, P50, most=1) for part in MODERATE_PARTS),
-    *(Goal("µs beside one worker", part, "nodes_us", most=1.1, sides=(OURS, "one worker")) for part in WORKER_PARTS),
-    Goal("peak memory, MB", "long-sale", "peak_mb", most=0.75, sides=(OURS, RELEASED)),
-    Goal("nodes, µs", "long-sale", "nodes_us", most=0.85, sides=(OURS, RELEASED)),
-    Goal("requests/s beside plain", "security", "succeeded_per_s", least=0.85, sides=(OURS, "plain")),
-    *(Goal(f"{kind}s/s", "saturated", f"{kind}.requests_per_s", least=1) for kind in ("hold", "bid")),
+    *(Goal("µs beside one worker", part, "nodes_us", "one worker", most=1.1) for part in WORKER_PARTS),
+    Goal("peak memory, MB", "long-sale", "peak_mb", RELEASED, most=0.75),
+    Goal("nodes, µs", "long-sale", "nodes_us", RELEASED, most=0.85),
+    Goal("requests/s beside plain", "security", "succeeded_per_s", "plain", least=0.85),
     *(
-        Goal(f"{kind}s/s beside Redis", part, f"{kind}.requests_per_s", least=1, sides=(side, "everysec"))
-        for part, side in (("saturated", OURS), ("dist", DIST))
+        Goal(f"{kind}s/s beside Redis", "saturated", f"{kind}.requests_per_s", "everysec", least=1)
         for kind in ("hold", "bid")
     ),
 ]
@@ -71,14 +68,10 @@ def goal_row(goal: Goal, results: Results) -> list[str]:
     title, bound = f"{goal.part}: {goal.title}", f"≥ {goal.least}" if goal.least else f"≤ {goal.most}"
     if goal.part not in results:
         return [title, "", "", "", bound, "", "not measured"]
-    ours, theirs = (results[goal.part]["runs"][side] for side in goal.sides)
+    ours, theirs = (results[goal.part]["runs"][side] for side in (OURS, goal.other_side))
     found = ratio(ours, theirs, goal.figure)
     verdict = "met" if goal.least <= found <= goal.most else "MISSED"
-    if goal.part == "sustained":
-        passed = [sum(run["sustained"] for run in own) for own in (ours, theirs)]
-        verdict = verdict if 2 * min(passed) > len(ours) else "OPEN: lower --rate or --before-rate"
-        verdict += f" ({passed[0]} and {passed[1]} runs sustained)"
-    elif any(is_cut_short(run) or run.get("figures", {}).get("failed") for run in ours + theirs):
+    if any(is_cut_short(run) or run.get("figures", {}).get("failed") for run in ours + theirs):
         verdict = "OPEN: a run ended early or had failed requests"
     medians = [f"{median(map(at(goal.figure), own)):,.1f}" for own in (ours, theirs)]
     return [title, *medians, f"{found:.2f}", bound, str(len(ours)), verdict]
@@ -124,21 +117,31 @@ def memory_text(run: Any) -> str:
     )
 
 
+def heap_cell(runs: list[Any], name: str) -> str:
+    """Older builds report only some parts."""
+    return f"{median(run['heap_mb'][name] for run in runs):,.0f}" if name in runs[0]["heap_mb"] else ""
+
+
+def heap_table(runs: dict[str, list[Any]]) -> str:
+    rows = [
+        [title, *(heap_cell(runs[side], name) for side in (OURS, RELEASED))]
+        for name, title in HEAP_PARTS.items()
+    ]
+    return table(["MB at the end of `long-sale`", "this build", "other"], rows)
+
+
 def goals_text(results: Results) -> str:
     header = ["figure", "this build", "other", "ratio", "goal", "pairs", ""]
     lines = [table(header, [goal_row(goal, results) for goal in GOALS], left=(0, 6))]
     if "stages" in results:
         lines.append(stages_table(results["stages"]["runs"][OURS]))
+    if "long-sale" in results:
+        lines.append(heap_table(results["long-sale"]["runs"]))
     if "confirm" in results:
         [run], sale = results["confirm"]["runs"][OURS], results["confirm"]["settings"][OURS]
         counts = run["sustained"] and sale["seconds"] >= CONFIRMATION_S
-        checks = {f"{RATE_GOAL_PER_S:,} requests/s": run["succeeded_per_s"] >= RATE_GOAL_PER_S}
-        if "sustained" in results:
-            paired = results["sustained"]["settings"][OURS]
-            is_same_scenario = paired | {name: sale[name] for name in ("rate", "seconds", "check")} == sale
-            checks["the pairs' rate and scenario"] = is_same_scenario and sale["rate"] >= paired["rate"]
-        lines += [confirmation_text(run), memory_text(run)]
-        lines += [f"ten minutes at {name}: {'met' if counts and ok else 'MISSED'}" for name, ok in checks.items()]
+        verdict = "met" if counts and run["succeeded_per_s"] >= RATE_GOAL_PER_S else "MISSED"
+        lines += [confirmation_text(run), memory_text(run), f"ten minutes at {RATE_GOAL_PER_S:,} requests/s: {verdict}"]
     else:
         lines.append("confirm: not measured")
     return "\n".join(lines).replace("**", "")

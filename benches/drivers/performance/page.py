@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable
-from functools import partial
 from itertools import accumulate
 from pathlib import Path
+from statistics import median
 from string import Template
 from typing import Any
 
@@ -15,48 +15,38 @@ from grid_servers import NODES
 from microservices.charts import Points, column, timeline
 from page_tables import at, cell, table
 
-from .goals import BASELINE, P50, P99, confirmation_text, is_cut_short, memory_text, ratio
-from .parts import OPEN_SEARCHES, SEARCHES, bounds
+from .goals import HEAP_PARTS, P50, P99, WORKER_PARTS, confirmation_text, is_cut_short, memory_text, ratio
+from .parts import MANY_SALES, bounds
+from .peers_chart import ratio_bars
 from .sale import Sale
 from .stages import stages_table
-from .store import BEFORE, DIST, OURS, RELEASED, Results
+from .store import OURS, Results
 
 PAGE = Path("docs/reference/performance.md")
 CHART = Path("docs/pictures/performance-sustained.svg")
+PEERS_CHART = Path("docs/pictures/performance-peers.svg")
 CHART_POINTS_MAX = 150
 NAMES = {
-    OURS: "this build",
-    BEFORE: BASELINE,
-    RELEASED: "d99df7a",
-    DIST: "the `dist` build",
+    OURS: "Spacegrid",
+    "many sales": f"in {MANY_SALES} on-sales",
     "plain": "without tokens, TLS and quotas",
     "one worker": "with one worker",
     "everysec": "Redis, synced each second",
     "always": "Redis, synced on two servers",
 }
+KINDS = ("hold", "bid")
+SATURATED_FIGURES = ("requests_per_s", "servers_us")
 PEERS = {"REDIS": "Redis", "TARANTOOL": "Tarantool", "BUN": "Bun", "ETCD": "etcd"}
 SALE_FIGURES = {
     "successful requests/s": "succeeded_per_s",
     "p50, ms": P50,
     "p99, ms": P99,
     "nodes, µs": "nodes_us",
-    "the nodes' context switches": "switches",
-    "load generator, µs": "own_cpu_us_per_request",
 }
 SQL_FIGURES = {
     "SQL lag at p99, ms": "sql_lag.p99_ms",
     "pump and PostgreSQL, µs": "sql.total_us",
-    "the pump alone, µs": "sql.pump_us",
     "PostgreSQL's WAL, bytes": "sql.wal_bytes",
-    "rows that the pump counts": "sql.rows",
-}
-LONG_SALE_FIGURES = {
-    "nodes, µs": "nodes_us",
-    "peak of the largest node, MB": "peak_mb",
-    "at the end: idempotency records": "heap_mb.records",
-    "change feeds": "heap_mb.feeds",
-    "tickets, halls, connections and caches": "heap_mb.other",
-    "stacks and the allocator's free pages": "heap_mb.unallocated",
 }
 
 
@@ -83,34 +73,47 @@ def rounds(part: Any, number: int) -> str:
     return f"Setup: {', '.join(words)}."
 
 
-def comparison(runs: dict[str, list[Any]], figures: dict[str, str], *further_rows: list[str]) -> str:
+def sales(part: Any, title: str) -> list[str]:
+    sale, runs = Sale(**part["settings"][OURS]), part["runs"]
     ours, theirs = runs.values()
     rows = [
-        [title, *(cell(map(at(path), own)) for own in (ours, theirs)), f"{ratio(ours, theirs, path):.2f}"]
-        for title, path in figures.items()
+        [name, *(cell(map(at(path), own)) for own in (ours, theirs)), f"{ratio(ours, theirs, path):.2f}"]
+        for name, path in (SALE_FIGURES | (SQL_FIGURES if sale.database else {})).items()
     ]
-    return table(["", *(NAMES[side] for side in runs), "ratio"], [*rows, *further_rows])
-
-
-def sales(part: Any, figures: dict[str, str] | None = None) -> list[str]:
-    sale, runs, rows = Sale(**part["settings"][OURS]), part["runs"], []
     totals = {"failed requests in all": at("figures.failed"), "runs that ended early": is_cut_short}
-    for title, figure in totals.items():
+    for name, figure in totals.items():
         if any(sums := [sum(map(figure, own)) for own in runs.values()]):
-            rows.append([title, *(f"{total:,.0f}" for total in sums), ""])
-    if sale.rate:
-        rows.append(["offered requests/s", *(f"{part['settings'][side]['rate']:,}" for side in runs), ""])
-    if sale.rate and sale.database:
-        passed = [f"{sum(run['sustained'] for run in own)} of {len(own)}" for own in runs.values()]
-        rows.append(["runs that sustained the rate", *passed, ""])
-    figures = figures or SALE_FIGURES | (SQL_FIGURES if sale.database else {})
-    return [f"{scenario(sale)} {count(part['pairs'], 'pair')} of {sale.seconds} s.", comparison(runs, figures, *rows)]
+            rows.append([name, *(f"{total:,.0f}" for total in sums), ""])
+    header = ["", title, NAMES[list(runs)[1]], "ratio"]
+    return [f"{scenario(sale)} {count(part['pairs'], 'pair')} of {sale.seconds} s.", table(header, rows)]
 
 
-def search(side: str, part: Any) -> list[str]:
-    passed, failed = bounds(part["runs"][side])
+def workers(results: Results) -> list[str]:
+    parts = [results[name] for name in WORKER_PARTS if name in results]
+    if not parts:
+        return ["The part `workers` is not measured."]
+    rows = []
+    for part in parts:
+        sale, (two, one) = Sale(**part["settings"][OURS]), part["runs"].values()
+        load = f"at {sale.rate:,} requests/s" if sale.rate else "saturated"
+        costs = (cell(map(at("nodes_us"), own)) for own in (two, one))
+        rows.append([load, *costs, f"{ratio(two, one, 'nodes_us'):.2f}"])
+    setup = f"{scenario(sale)} {count(parts[-1]['pairs'], 'pair')} of {sale.seconds} s."
+    return [setup, table(["the node's µs", "two workers", "one worker", "ratio"], rows)]
+
+
+def search(part: Any) -> list[str]:
+    passed, failed = bounds(part["runs"][OURS])
     highest, lowest = (f"{rate:,} requests/s" if 0 < rate < math.inf else "no rate" for rate in (passed, failed))
-    return [f"In probes of {part['settings']['seconds']} s, {NAMES[side]} passed at {highest} and failed at {lowest}."]
+    return [f"Probes of {part['settings']['seconds']} s passed at {highest}, and failed at {lowest}."]
+
+
+def floor(part: Any) -> list[str]:
+    sync, round_trip = (median(map(at(name), part["runs"]["machine"])) for name in ("sync_ms", "round_trip_ms"))
+    return [
+        f"This machine syncs a block in {sync:.2f} ms, and needs {round_trip:.3f} ms for a round trip on loopback. "
+        f"A replicated write takes one sync and two round trips, so none can be faster than {sync + 2 * round_trip:.2f} ms."
+    ]
 
 
 def peaks(points: Points) -> Points:
@@ -134,24 +137,21 @@ def chart(run: Any) -> str:
 def confirm(part: Any) -> list[str]:
     [run] = part["runs"][OURS]
     picture = f"![Latency, SQL lag and memory during the run](../pictures/{CHART.name})"
-    return [confirmation_text(run), scenario(Sale(**part["settings"][OURS])), picture, memory_text(run)]
+    heap = ", ".join(f"{run['heap_mb'][name]:,.0f} MB of {title}" for name, title in HEAP_PARTS.items())
+    memory = f"{memory_text(run)}\nAt the end, the node had {heap}."
+    return [confirmation_text(run), scenario(Sale(**part["settings"][OURS])), picture, memory]
 
 
 def confirm_open(part: Any) -> list[str]:
     return [confirmation_text(part["runs"][OURS][0]), scenario(Sale(**part["settings"][OURS]))]
 
 
-def saturated(build: str, part: Any) -> list[str]:
-    ours, rows = part["runs"][build], []
-    for side, own in ({build: ours} | part["runs"]).items():
-        row = [NAMES[side]]
-        for kind in ("hold", "bid"):
-            rate = f"{kind}.requests_per_s"
-            row += [cell(map(at(rate), own)), "" if side == build else f"**{ratio(ours, own, rate):.2f}**"]
-            row += [cell(map(at(f"{kind}.servers_us"), own))]
-        rows.append(row)
-    header = [f"profile `{part['origin'][build]['profile']}`", "holds/s", "ratio", "µs", "bids/s", "ratio", "µs"]
-    return [rounds(part, part["pairs"]), table(header, rows)]
+def saturated(part: Any) -> list[str]:
+    rows = [
+        [NAMES[side], *(cell(map(at(f"{kind}.{name}"), own)) for kind in KINDS for name in SATURATED_FIGURES)]
+        for side, own in part["runs"].items()
+    ]
+    return [rounds(part, part["pairs"]), table(["", "holds/s", "µs", "bids/s", "µs"], rows)]
 
 
 def same_sale(part: Any) -> list[str]:
@@ -177,11 +177,6 @@ def spaces(part: Any) -> list[str]:
     return [rounds(part, part["settings"]["rounds"]), table(["operations/s", *sides], rows)]
 
 
-def http(part: Any) -> list[str]:
-    runs = {side: [{name: run[name][0] for name in run} for run in own] for side, own in part["runs"].items()}
-    return [rounds(part, part["pairs"]), comparison(runs, {name: name for name in runs[OURS][0]})]
-
-
 def units(part: Any) -> list[str]:
     rows = [[name, cell(values)] for name, values in part["runs"][OURS][0].items()]
     return [rounds(part, part["settings"]["rounds"]), table(["", NAMES[OURS]], rows)]
@@ -192,20 +187,35 @@ def stages(part: Any) -> list[str]:
     return [f"{scenario(sale)} {count(part['pairs'], 'run')} of {sale.seconds} s.", stages_table(part["runs"][OURS])]
 
 
+def peer_ratios(results: Results) -> dict[str, dict[str, float]]:
+    groups = {}
+    if "saturated" in results:
+        runs = dict(results["saturated"]["runs"])
+        ours = runs.pop(OURS)
+        ratios = {NAMES[side]: ratio(ours, own, "hold.requests_per_s") for side, own in runs.items()}
+        groups["Holds, against single commands without a sale's rules"] = ratios
+    if "same-sale" in results:
+        peers = results["same-sale"]["runs"][OURS][0]["hold"]["ratios"]
+        groups["Holds, against the same sale"] = {peer: own["requests_per_s"] for peer, own in peers.items()}
+    if "spaces" in results:
+        for workload, heading in (("A", "A space, half reads (YCSB A)"), ("C", "A space, only reads (YCSB C)")):
+            (_, ours), *peers = results["spaces"]["runs"][OURS][0][f"{workload}, batches of 1"].items()
+            groups[heading] = {peer: ratio(ours, own, "requests_per_s") for peer, own in peers}
+    return groups
+
+
 SECTIONS: dict[str, Callable[[Any], list[str]]] = {
-    **{name: partial(search, side) for names in (SEARCHES, OPEN_SEARCHES) for side, name in names.items()},
+    "search": search,
+    "search-open": search,
     "confirm": confirm,
-    "long-sale": partial(sales, figures=LONG_SALE_FIGURES),
     "confirm-open": confirm_open,
-    **dict.fromkeys(("sustained", "one-sale", "hundred-sales", "security"), sales),
-    "workers": sales,
-    "workers-steady": sales,
+    "moderate": lambda part: sales(part, "in one on-sale"),
+    "floor": floor,
+    "security": lambda part: sales(part, "with them"),
     "stages": stages,
-    "saturated": partial(saturated, OURS),
-    "dist": partial(saturated, DIST),
+    "saturated": saturated,
     "same-sale": same_sale,
     "spaces": spaces,
-    "http": http,
     "units": units,
 }
 
@@ -215,16 +225,16 @@ def provenance(results: Results) -> str:
         return "No part is measured."
     origin = {name: value for part in results.values() for name, value in part["origin"].items()}
     day = time.strftime("%Y-%m-%d", time.gmtime(max(part["at"] for part in results.values())))
-    builds = [
-        f"{NAMES[side]} (profile `{origin[side]['profile']}`, SHA-256 `{origin[side]['sha256'][:12]}`)"
-        for side in (OURS, BEFORE, RELEASED, DIST)
-        if side in origin
-    ]
-    return f"Machine: **{origin['machine']}**, on {day}.\nBinaries: {', '.join(builds)}."
+    build = f"Build: `{origin[OURS]['version']}`, profile `{origin[OURS]['profile']}`." if OURS in origin else ""
+    return f"Machine: **{origin['machine']}**, on {day}.\n{build}"
 
 
 def write_page(results: Results) -> None:
-    texts = {"provenance": provenance(results), "baseline": BASELINE}
+    texts = {"provenance": provenance(results), "workers": "\n\n".join(workers(results)), "peers_chart": ""}
+    if groups := peer_ratios(results):
+        title = "Spacegrid's rate divided by that of each other system"
+        PEERS_CHART.write_text(ratio_bars(title, groups))
+        texts["peers_chart"] = f"![{title}](../pictures/{PEERS_CHART.name})"
     for name, section in SECTIONS.items():
         blocks = section(results[name]) if name in results else [f"The part `{name}` is not measured."]
         texts[name.replace("-", "_")] = "\n\n".join(blocks)

@@ -27,13 +27,12 @@ from ycsb_rates import compare_rates
 
 from .crowd import run_crowd
 from .deployment import deployed
+from .floor import measure_floor
 from .overload import run_overload
 from .sale import SET_UP_TIMEOUT_S, Sale, WatchedSale, run_sale
 from .stages import stage_costs
-from .store import BEFORE, DIST, OURS, RELEASED, Record, origin, sha256
+from .store import OURS, RELEASED, Record, origin, sha256
 
-SEARCHES = {OURS: "search", BEFORE: "search-before"}
-OPEN_SEARCHES = {OURS: "search-open", BEFORE: "search-open-before"}
 SEARCH_STEP = 1.25
 SEARCH_RESOLUTION = 1.07
 SEARCH_RATE_MIN = 100
@@ -41,6 +40,7 @@ SEARCH_RATE_MIN = 100
 PROBE_SHARE = 0.8
 MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
+MANY_SALES = 100
 STEADY_PER_S = 5000
 # Below the sustained rate of d99df7a, so that neither build gives up.
 LONG_SALE_RATE = 6000
@@ -91,38 +91,32 @@ def next_rate(probes: list[Any], guess: int) -> int | None:
     return round(passed * step if passed else failed / step)
 
 
-def search(side: str, options: Namespace, *, stays_open: bool = False) -> int:
+def search(options: Namespace, *, stays_open: bool = False) -> int:
     sale = configured(Sale(), options, rate=0, seconds=options.probe_seconds, database=True, check=False)
-    name, guess = SEARCHES[side], options.guess if side == OURS else options.before_guess
+    name, guess = "search", options.guess
     if stays_open:
-        name, guess, sale = OPEN_SEARCHES[side], options.open_guess, replace(sale, purchases=0)
-    stored = record(name, options, [side], asdict(sale))
-    probes = stored.runs.setdefault(side, [])
+        name, guess, sale = "search-open", options.open_guess, replace(sale, purchases=0)
+    stored = record(name, options, [OURS], asdict(sale))
+    probes = stored.runs.setdefault(OURS, [])
     while rate := next_rate(probes, guess):
         if rate < SEARCH_RATE_MIN:
-            raise SystemExit(f"{side} sustains no rate: fix the cause that the probes report, and search with --again")
-        say(f"  probing {side} at {rate:,} requests/s")
-        stored.add(side, run_sale(os.environ[side], replace(sale, rate=rate), is_probe=True) | {"rate": rate})
+            raise SystemExit("no rate is sustained: fix the cause that the probes report, and search with --again")
+        say(f"  probing {rate:,} requests/s")
+        stored.add(OURS, run_sale(os.environ[OURS], replace(sale, rate=rate), is_probe=True) | {"rate": rate})
     passed, failed = bounds(probes)
     rate = int(round(PROBE_SHARE * passed, -1))
-    say(f"  {side} passed {passed:,} and failed {failed:,} requests/s; a longer run would take {rate:,}")
+    say(f"  {passed:,} requests/s passed, and {failed:,} failed; a longer run would take {rate:,}")
     return rate
 
 
 def sales_in_pairs(options: Namespace, sales: dict[str, Sale], pairs: int) -> None:
-    builds = {side: side if side in (BEFORE, RELEASED) else OURS for side in sales}
+    builds = {side: side if side == RELEASED else OURS for side in sales}
     stored = record(options.current, options, builds.values(), {side: asdict(sale) for side, sale in sales.items()})
     stored.alternate({side: partial(run_sale, os.environ[builds[side]], sales[side]) for side in sales}, pairs)
 
 
-def sustained(options: Namespace) -> None:
-    rates = {OURS: options.rate or search(OURS, options), BEFORE: options.before_rate or search(BEFORE, options)}
-    sales = {side: configured(Sale(), options, rate=rate, database=True) for side, rate in rates.items()}
-    sales_in_pairs(options, sales, options.pairs)
-
-
 def confirm(options: Namespace, *, stays_open: bool = False) -> None:
-    rate = (options.open_rate if stays_open else options.rate) or search(OURS, options, stays_open=stays_open)
+    rate = (options.open_rate if stays_open else options.rate) or search(options, stays_open=stays_open)
     sale = configured(Sale(), options, rate=rate, seconds=math.ceil(60 * options.minutes), database=True)
     sales_in_pairs(options, {OURS: replace(sale, purchases=0) if stays_open else sale}, 1)
 
@@ -133,9 +127,13 @@ def long_sale(options: Namespace) -> None:
     sales_in_pairs(options, {OURS: sale, RELEASED: sale}, options.pairs)
 
 
-def moderate(events: int, options: Namespace) -> None:
-    sale = configured(MODERATE, options, rate=options.moderate_rate, events=events, database=True)
-    sales_in_pairs(options, {OURS: sale, BEFORE: sale}, options.pairs)
+def moderate(options: Namespace) -> None:
+    sale = configured(MODERATE, options, rate=options.moderate_rate, events=1, database=True)
+    sales_in_pairs(options, {OURS: sale, "many sales": replace(sale, events=MANY_SALES)}, options.pairs)
+
+
+def floor(options: Namespace) -> None:
+    record("floor", options, [], {}).alternate({"machine": measure_floor}, options.pairs)
 
 
 def security(options: Namespace) -> None:
@@ -203,8 +201,7 @@ def seat_maps(options: Namespace) -> None:
     sales_in_pairs(options, {OURS: configured(WATCHED, options, rate=WATCHED.rate, events=1)}, 1)
 
 
-def saturated(builds: list[str], options: Namespace) -> None:
-    """The builds and Redis share each round, so that one run of a build serves all its comparisons."""
+def saturated(options: Namespace) -> None:
     seconds, connections = options.seconds or SHORT_RUN_S, options.connections or MODERATE.connections
 
     def load(servers: Grid | Redis) -> dict[str, Any]:
@@ -215,8 +212,8 @@ def saturated(builds: list[str], options: Namespace) -> None:
             say(f"    {runs[kind]['requests_per_s']:,.0f} {kind}s/s, {runs[kind]['servers_us']:.1f} µs")
         return runs
 
-    def on_grid(build: str) -> Any:
-        with deployed(os.environ[build], is_secure=False, has_database=False) as deployment:
+    def on_grid() -> Any:
+        with deployed(os.environ[OURS], is_secure=False, has_database=False) as deployment:
             return load(Grid(os.environ[OURS], deployment.data, has_database=False))
 
     def on_redis(appendfsync: str) -> Any:
@@ -226,10 +223,10 @@ def saturated(builds: list[str], options: Namespace) -> None:
             kill(settings[0].pids)
             return runs
 
-    sides: dict[str, Callable[[], Any]] = {build: partial(on_grid, build) for build in builds}
+    sides: dict[str, Callable[[], Any]] = {OURS: on_grid}
     sides |= {appendfsync: partial(on_redis, appendfsync) for appendfsync in ("everysec", "always")}
     settings = {"seconds": seconds, "connections": connections, "versions": versions("REDIS")}
-    record(options.current, options, builds, settings).alternate(sides, options.pairs)
+    record("saturated", options, [OURS], settings).alternate(sides, options.pairs)
 
 
 def same_sale(options: Namespace) -> None:
@@ -240,7 +237,7 @@ def same_sale(options: Namespace) -> None:
     command = [sys.executable, "benches/drivers/writes/compare.py", "--json", "--no-layers", "--work=hold,sale"]
     command += [f"--sides={','.join(stores.values())}", *(f"--{name}={value}" for name, value in settings.items())]
     stored = record("same-sale", options, [OURS], {**settings, "versions": versions(*stores, "BUN")})
-    stored.alternate({OURS: lambda: json.loads(subprocess.check_output(command, env=os.environ | {BEFORE: ""}))}, 1)
+    stored.alternate({OURS: lambda: json.loads(subprocess.check_output(command, env=os.environ | {"BEFORE": ""}))}, 1)
 
 
 def spaces(options: Namespace) -> None:
@@ -255,25 +252,19 @@ def spaces(options: Namespace) -> None:
     record("spaces", options, [OURS], {**settings, "versions": versions("REDIS", "ETCD")}).alternate({OURS: run}, 1)
 
 
-def unit_figures(build: str, part: str, settings: dict[str, int]) -> dict[str, list[float]]:
-    with deployed(os.environ[build], is_secure=False, has_database=False) as deployment:
+def unit_costs(settings: dict[str, int]) -> dict[str, list[float]]:
+    with deployed(os.environ[OURS], is_secure=False, has_database=False) as deployment:
         deployment.grid.gateways.said("import", "venue", VENUE)
-        words = [f"--part={part}", f"--rounds={settings['rounds']}", f"--duration={settings['seconds']}s"]
+        words = ["--part=costs", f"--rounds={settings['rounds']}", f"--duration={settings['seconds']}s"]
         command = deployment.load_command("units", *words, f"--connections={settings['connections']}")
         report = json.loads(subprocess.check_output(command, timeout=SET_UP_TIMEOUT_S))
     return {figure["name"]: figure["rounds"] for figure in report["figures"]}
 
 
-def http(options: Namespace) -> None:
-    settings = {"rounds": 1, "seconds": options.seconds or SHORT_RUN_S, "connections": options.connections or 200}
-    stored = record("http", options, [OURS, BEFORE], settings)
-    stored.alternate({side: partial(unit_figures, side, "http", settings) for side in (OURS, BEFORE)}, options.pairs)
-
-
 def units(options: Namespace) -> None:
     settings = {"rounds": min(options.pairs, PEER_ROUNDS_MAX), "seconds": options.seconds or SHORT_RUN_S}
     settings["connections"] = options.connections or MODERATE.connections
-    record("units", options, [OURS], settings).alternate({OURS: partial(unit_figures, OURS, "costs", settings)}, 1)
+    record("units", options, [OURS], settings).alternate({OURS: partial(unit_costs, settings)}, 1)
 
 
 @dataclass(frozen=True)
@@ -285,18 +276,13 @@ class Part:
 
 
 PARTS = {
-    "search-before": Part("find the baseline's sustained rate", partial(search, BEFORE), (BEFORE,)),
-    "search": Part("find this build's sustained rate", partial(search, OURS)),
+    "search": Part("find the sustained rate", search),
     "confirm": Part("hold that rate for --minutes, and record the memory", confirm),
-    "long-sale": Part("memory and costs in --minutes, beside d99df7a", long_sale, (RELEASED,)),
-    "sustained": Part("pairs at the two rates, with the costs of SQL", sustained, (BEFORE,)),
-    "search-open-before": Part(
-        "probe the baseline on open connections", partial(search, BEFORE, stays_open=True), (BEFORE,)
-    ),
-    "search-open": Part("probe this build on open connections", partial(search, OURS, stays_open=True)),
+    "search-open": Part("find the sustained rate on open connections", partial(search, stays_open=True)),
     "confirm-open": Part("hold that rate for --minutes", partial(confirm, stays_open=True)),
-    "one-sale": Part("costs and latency at a moderate rate", partial(moderate, 1), (BEFORE,)),
-    "hundred-sales": Part("the same in a hundred on-sales", partial(moderate, 100), (BEFORE,)),
+    "long-sale": Part("memory and costs in --minutes, beside d99df7a; not on the page", long_sale, (RELEASED,)),
+    "moderate": Part("costs and latency at a moderate rate, in one on-sale and in a hundred", moderate),
+    "floor": Part("the machine's own time for a sync and a round trip", floor),
     "security": Part("tokens and TLS against neither, on open connections", security),
     "workers": Part("two worker threads against one, on one saturated node", partial(workers, 0)),
     "workers-steady": Part("the same at an equal rate", partial(workers, STEADY_PER_S)),
@@ -308,9 +294,7 @@ PARTS = {
     "arrivals": Part("the cost of joining a waiting room", arrivals),
     "overload": Part("three times the capacity of capped nodes", overload),
     "seat-maps": Part("the traffic and age of 5,000 seat maps", seat_maps),
-    "saturated": Part("holds and bids beside bare Redis", partial(saturated, [BEFORE, OURS]), (BEFORE, "REDIS")),
-    "dist": Part("the same for the profile-guided build", partial(saturated, [DIST]), (DIST, "REDIS")),
-    "http": Part("a counter command over HTTP", http, (BEFORE,)),
+    "saturated": Part("holds and bids beside bare Redis", saturated, ("REDIS",)),
     "same-sale": Part("the sale on Redis, and on Tarantool if it is installed", same_sale, ("REDIS", "BUN")),
     "spaces": Part("YCSB beside etcd and Redis", spaces, ("REDIS", "ETCD")),
     "units": Part("the commands of deployed units", units),

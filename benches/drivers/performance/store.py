@@ -7,6 +7,7 @@ import json
 import os
 import platform
 import re
+import subprocess
 import time
 from collections.abc import Callable, Iterable
 from functools import cache
@@ -18,7 +19,7 @@ from results import say
 from .deployment import generator
 
 # The builds, by the variables that name their programs.
-OURS, BEFORE, DIST, RELEASED = "GRID", "BEFORE", "DIST", "RELEASED"
+OURS, RELEASED = "GRID", "RELEASED"
 # The stored documents, by the names of their parts.
 Results = dict[str, Any]
 
@@ -35,18 +36,16 @@ def machine() -> str:
     return f"{processor}, {memory_gib:.0f} GiB, Linux {platform.release().partition('-')[0]}"
 
 
-def dist_profile() -> str:
-    """scripts/build-dist leaves its training's result beside the program's folder."""
-    is_trained = (Path(os.environ[DIST]).parent.parent / "pgo/merged.profdata").exists()
-    return "dist" if is_trained else "dist --no-pgo"
+def build(program: str, profile: str) -> dict[str, str]:
+    # scripts/build-dist leaves its training's result beside the program's folder.
+    if profile == "dist" and not (Path(program).parent.parent / "pgo/merged.profdata").exists():
+        profile = "dist --no-pgo"
+    version = subprocess.check_output([program, "--version"], text=True).strip()
+    return {"sha256": sha256(program), "profile": profile, "version": version}
 
 
 def origin(sides: Iterable[str], profile: str) -> dict[str, Any]:
-    builds = {
-        side: {"sha256": sha256(os.environ[side]), "profile": dist_profile() if side == DIST else profile}
-        for side in sides
-        if side in (OURS, BEFORE, DIST, RELEASED)
-    }
+    builds = {side: build(os.environ[side], profile) for side in sides if side in (OURS, RELEASED)}
     return {"machine": machine(), **builds, "generator": sha256(generator())}
 
 
