@@ -26,6 +26,10 @@ const RELEASE_INTERVAL: Duration = Duration::from_millis(20);
 const RATE_MIN_PER_S: f64 = 2.0;
 const DECREASE_FACTOR: f64 = 0.7;
 const INCREASE_FACTOR: f64 = 1.15;
+/// Applies below the usual rate. Otherwise a stall of two seconds would hold back a steady flow of visitors for five more.
+const RECOVERY_FACTOR: f64 = 2.0;
+/// The usual rate is a moving average over about this time.
+const USUAL_RATE_WINDOW: Duration = Duration::from_secs(10);
 /// The limit ends after this long without congestion or waiting visitors.
 const LIMIT_LINGERS: Duration = Duration::from_secs(2);
 
@@ -43,6 +47,7 @@ struct State {
     waiting: VecDeque<(Instant, oneshot::Sender<()>)>,
     period_began: Instant,
     admitted_in_period: u32,
+    usual_per_s: f64,
     limit: Option<Limit>,
 }
 
@@ -63,6 +68,7 @@ impl Arrivals {
                 waiting: VecDeque::new(),
                 period_began: Instant::now(),
                 admitted_in_period: 0,
+                usual_per_s: 0.0,
                 limit: None,
             }),
             first_waiter: Notify::new(),
@@ -125,6 +131,8 @@ impl State {
         }
         let admitted_per_s = f64::from(self.admitted_in_period) / length.as_secs_f64();
         (self.period_began, self.admitted_in_period) = (now, 0);
+        let weight = length.div_duration_f64(USUAL_RATE_WINDOW).min(1.0);
+        self.usual_per_s += weight * (admitted_per_s - self.usual_per_s);
         // After a long period without visitors, the congestion may be long past.
         if was_congested() && length < LIMIT_LINGERS {
             let per_s = self.limit.map_or(admitted_per_s, |limit| limit.per_s);
@@ -135,7 +143,8 @@ impl State {
             });
         } else if let Some(limit) = &mut self.limit {
             if !self.waiting.is_empty() {
-                limit.per_s *= INCREASE_FACTOR;
+                let recovered = self.usual_per_s.min(limit.per_s * RECOVERY_FACTOR);
+                limit.per_s = recovered.max(limit.per_s * INCREASE_FACTOR);
                 limit.last_needed = now;
             } else if now - limit.last_needed >= LIMIT_LINGERS {
                 self.limit = None;
@@ -213,6 +222,28 @@ mod tests {
                 Some(true)
             );
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_steady_flow_of_visitors_hardly_waits_for_frequent_short_congestions() {
+        let (arrivals, began) = (Arrivals::new(1_000), Instant::now());
+        // From the 30th second on, every third period for ten seconds.
+        let was_congested = || {
+            let period = began.elapsed().as_millis() / PERIOD.as_millis();
+            (150..200).contains(&period) && period.is_multiple_of(3)
+        };
+        let visit = async |number: u32| {
+            sleep(Duration::from_millis(10) * number).await;
+            let arrived = Instant::now();
+            assert!(arrivals.admit(address(number), was_congested).await);
+            arrived.elapsed()
+        };
+        let waits = tokio::select! {
+            waits = join_all((0..5_000).map(visit)) => waits,
+            () = arrivals.drive(was_congested) => unreachable!("it never returns"),
+        };
+        let longest = waits.into_iter().max().expect("visitors");
+        assert!((PERIOD / 10..6 * PERIOD).contains(&longest), "{longest:?}");
     }
 
     #[tokio::test(start_paused = true)]
