@@ -99,17 +99,19 @@ fn unread(observed: &UndecodedMessages) -> Option<Finding> {
 }
 
 fn failed_jobs(subject: &str, post: &PostStatus, is_showcase: bool) -> Option<Finding> {
-    let sample =
-        "this is the showcase, which makes one sample payment fail so that you can retry it";
+    let sample = match is_showcase {
+        true => ". The showcase makes one sample payment fail, so that you can retry it",
+        false => "",
+    };
     (post.errands_given_up > 0).then(|| Finding {
         code: "errands_given_up",
         severity: Severity::Warning,
         subject: subject.to_owned(),
         cause: format!(
-            "{} of its outbox jobs, such as payments, failed",
+            "{} of its outbox jobs, such as payments, failed{sample}",
             post.errands_given_up
         ),
-        evidence: Vec::from_iter(is_showcase.then(|| sample.to_owned())),
+        evidence: Vec::new(),
         action: "`grid outbox list` says why; then `grid outbox retry --all`, or `retry` or `drop` for one job".to_owned(),
     })
 }

@@ -398,8 +398,8 @@ fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
             .filter_map(|(_, writer)| writer.behind_entries);
         let oldest_ms = writers.iter().map(|(_, writer)| writer.behind_ms).max();
         text.push_str(&format!(
-            "pump: {} active writers, {} entries behind, the oldest change waits {} ms\n",
-            writers.len(),
+            "pump: {}, a backlog of {} in the log; the oldest change waits {} ms\n",
+            counted(writers.len(), "active writer"),
             with_commas(behind.sum()),
             oldest_ms.unwrap_or(0)
         ));
