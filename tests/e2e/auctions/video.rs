@@ -190,12 +190,7 @@ async fn the_showcase_starts_with_its_pictures_and_a_test_video_that_gives_way()
         return test_support::skip!("the test video, because ffmpeg is not on the PATH");
     }
     let folder = tempfile::tempdir().expect("temporary directory");
-    let arguments = [
-        "--showcase",
-        "--nodes=1",
-        "--partitions=2",
-        "--demo-pictures=1",
-    ];
+    let arguments = ["--showcase", "--nodes=1", "--demo-pictures=1"];
     let grid = Grid::up_with_env(folder.path(), &arguments, &[]);
     if !grid.has_database() {
         return;
