@@ -123,10 +123,7 @@ def heap_cell(runs: list[Any], name: str) -> str:
 
 
 def heap_table(runs: dict[str, list[Any]]) -> str:
-    rows = [
-        [title, *(heap_cell(runs[side], name) for side in (OURS, RELEASED))]
-        for name, title in HEAP_PARTS.items()
-    ]
+    rows = [[title, *(heap_cell(runs[side], name) for side in (OURS, RELEASED))] for name, title in HEAP_PARTS.items()]
     return table(["MB at the end of `long-sale`", "this build", "other"], rows)
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from grid_servers import NODES
 from microservices.charts import Points, column, timeline
-from page_tables import at, cell, table
+from page_tables import at, cell, number, table
 
 from .goals import HEAP_PARTS, P50, P99, WORKER_PARTS, confirmation_text, is_cut_short, memory_text, ratio
 from .parts import MANY_SALES, bounds
@@ -46,28 +46,29 @@ SALE_FIGURES = {
 SQL_FIGURES = {
     "SQL lag at p99, ms": "sql_lag.p99_ms",
     "pump and PostgreSQL, µs": "sql.total_us",
-    "PostgreSQL's WAL, bytes": "sql.wal_bytes",
 }
 
 
-def count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+def count(amount: int, noun: str) -> str:
+    return f"{amount:,} {noun}{'' if amount == 1 else 's'}"
 
 
 def scenario(sale: Sale) -> str:
-    turnover = f"a new buyer connects after {count(sale.purchases, 'purchase')}" if sale.purchases else "all stay open"
-    words = [f"{count(sale.events, 'on-sale')} at a time", f"{sale.connections:,} connections ({turnover})"]
-    words += [count(sale.watchers, "seat-map watcher"), f"{sale.paying} % of holds bought"]
+    """Leaves out the defaults, which the page's method gives."""
+    turnover = f"connections, each for {count(sale.purchases, 'purchase')}" if sale.purchases else "open connections"
+    words = [f"{sale.connections:,} {turnover}"]
+    words += [f"{sale.events} on-sales"] if sale.events != 1 else []
+    words += [count(sale.watchers, "seat-map watcher")] if sale.watchers else []
+    words += [f"{sale.paying} % of holds bought"] if sale.paying != Sale().paying else []
     words += [count(sale.nodes, "node")] if sale.nodes != NODES else []
-    words += [count(sale.workers, "worker thread")] if sale.workers else []
     words += ["PostgreSQL" if sale.database else "no database"]
-    words += ["tokens, TLS and quotas" if sale.secure else "**no** tokens, TLS or quotas"]
+    words += [] if sale.secure else ["**no** tokens, TLS or quotas"]
     return f"Setup: {', '.join(words)}.{' All tickets were read back.' if sale.check else ''}"
 
 
-def rounds(part: Any, number: int) -> str:
+def rounds(part: Any, amount: int) -> str:
     settings = part["settings"]
-    words = [f"{count(number, 'round')} of {settings['seconds']} s"]
+    words = [f"{count(amount, 'round')} of {settings['seconds']} s"]
     words += [f"{settings['connections']:,} connections"] if "connections" in settings else []
     words += [f"{PEERS[name]} {version}" for name, version in settings.get("versions", {}).items()]
     return f"Setup: {', '.join(words)}."
@@ -112,7 +113,7 @@ def floor(part: Any) -> list[str]:
     sync, round_trip = (median(map(at(name), part["runs"]["machine"])) for name in ("sync_ms", "round_trip_ms"))
     return [
         f"This machine syncs a block in {sync:.2f} ms, and needs {round_trip:.3f} ms for a round trip on loopback. "
-        f"A replicated write takes one sync and two round trips, so none can be faster than {sync + 2 * round_trip:.2f} ms."
+        f"A replicated write needs at least one sync and two round trips: {sync + 2 * round_trip:.2f} ms."
     ]
 
 
@@ -171,7 +172,7 @@ def spaces(part: Any) -> list[str]:
     [run] = part["runs"][OURS]
     sides = list(next(iter(run.values())))
     rows = [
-        [title, *(cell(map(at("requests_per_s"), runs[side])) if side in runs else "" for side in sides)]
+        [title, *(number(median(map(at("requests_per_s"), runs[side]))) if side in runs else "" for side in sides)]
         for title, runs in run.items()
     ]
     return [rounds(part, part["settings"]["rounds"]), table(["operations/s", *sides], rows)]

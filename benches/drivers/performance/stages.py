@@ -11,10 +11,11 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 from layers import SYMBOLS, Missing, tool_says
-from page_tables import cell, table
+from page_tables import cell, number, table
 from scratch import scratch_directory
 
 from .deployment import Deployment
@@ -83,8 +84,11 @@ def stage_costs(program: str, sale: Sale) -> dict[str, float]:
 
 
 def stages_table(runs: list[dict[str, float]]) -> str:
+    def ceiling(stage: str) -> str:
+        return number(round(1e6 / median(run[stage] for run in runs), -3))
+
     rows = [
-        [stage, owner, cell(run[stage] for run in runs), cell(round(1e6 / run[stage], -3) for run in runs)]
+        [stage, owner, cell(run[stage] for run in runs), ceiling(stage)]
         for stage, (owner, _) in (SAMPLED | TOTALLED).items()
     ]
     return table(["stage", "serial for each", "µs", "ceiling, requests/s"], rows)
