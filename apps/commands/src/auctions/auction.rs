@@ -180,6 +180,7 @@ async fn list(context: &Context, filters: &[(&str, Option<String>)]) -> anyhow::
         let mut rows = table([
             "auction", "title", "category", "status", "price", "bids", "ends",
         ]);
+        let now = Timestamp::now();
         for auction in &auctions {
             let price = auction
                 .current_price
@@ -192,11 +193,7 @@ async fn list(context: &Context, filters: &[(&str, Option<String>)]) -> anyhow::
                 auction.status.clone(),
                 price.to_string(),
                 auction.bids.to_string(),
-                // An auction that was closed early still has its planned end.
-                match auction.can_still_sell() {
-                    true => auction.end_time.clone(),
-                    false => String::new(),
-                },
+                end_text(auction, now).to_owned(),
             ]);
         }
         rows.to_string()
@@ -231,22 +228,40 @@ async fn show(context: &Context, auction_id: &str) -> anyhow::Result<()> {
     })
 }
 
+/// An auction that was closed early still has its planned end, which is left out while it lies ahead.
+fn end_text(auction: &Auction, now: Timestamp) -> &str {
+    let is_ahead = auction
+        .end_time
+        .parse()
+        .is_ok_and(|end: Timestamp| end > now);
+    match is_ahead && !auction.can_still_sell() {
+        true => "",
+        false => &auction.end_time,
+    }
+}
+
 fn state_text(auction: &Auction) -> String {
     let status = &auction.status;
     let leading = auction.current_price.as_ref().zip(auction.leader.as_ref());
-    let leading = leading.map(|(price, leader)| format!("{leader} for {price}"));
+    let leading = leading.map(|(price, leader)| format!(", going to {leader} for {price}"));
     match &auction.outcome {
         Some(outcome) if outcome["sold"] == true => {
-            format!("{status}, sold to {}", leading.unwrap_or_default())
+            let (winner, price) = (text_of(&outcome["winner"]), &outcome["amount"]);
+            let (amount, currency) = (text_of(&price["amount"]), text_of(&price["currency"]));
+            format!("{status}, sold to {winner} for {amount} {currency}")
         }
         Some(outcome) => {
             let reason = text_of(&outcome["reason"]).replace('_', " ");
             format!("{status}, not sold ({reason})")
         }
+        None if status == "scheduled" => format!(
+            "{status} from {} to {}; the first bid must be at least {}",
+            auction.start_time, auction.end_time, auction.minimum_next
+        ),
         None if auction.can_still_sell() => format!(
             "{status} until {}{}; the next bid must be at least {}",
             auction.end_time,
-            leading.map_or(String::new(), |leading| format!(", going to {leading}")),
+            leading.unwrap_or_default(),
             auction.minimum_next
         ),
         None => status.clone(),
@@ -266,4 +281,50 @@ async fn change_status(context: &Context, auction_id: &str, action: &str) -> any
 
 fn text_of(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: &str = "2027-03-01T10:00:00Z";
+    const END: &str = "2027-03-01T12:00:00Z";
+
+    fn auction(status: &str, outcome: &Value) -> Auction {
+        let (id, euros) = (
+            uuid::Uuid::nil(),
+            |amount| json!({"amount": amount, "currency": "EUR"}),
+        );
+        let auction = json!({
+            "auction_id": id, "item_id": id, "host_id": id, "title": "Violin", "category": "", "currency": "EUR",
+            "status": status, "starting_price": euros("10.00"), "current_price": euros("20.00"), "minimum_next": euros("21.00"),
+            "bids": 2, "leader": "bidder-1", "start_time": START, "end_time": END, "extensions": 0, "outcome": outcome,
+        });
+        serde_json::from_value(auction).expect("an auction")
+    }
+
+    #[test]
+    fn the_state_names_a_scheduled_start_and_the_outcomes_winner() {
+        assert_eq!(
+            state_text(&auction("scheduled", &Value::Null)),
+            format!("scheduled from {START} to {END}; the first bid must be at least 21.00 EUR")
+        );
+        let sold = json!({"sold": true, "winner": "bidder-2", "amount": {"amount": "15.00", "currency": "EUR"}});
+        assert_eq!(
+            state_text(&auction("ended", &sold)),
+            "ended, sold to bidder-2 for 15.00 EUR"
+        );
+    }
+
+    #[test]
+    fn only_the_future_end_of_a_closed_auction_is_left_out() {
+        for (status, now, shown) in [
+            ("open", START, END),
+            ("ended", START, ""),
+            ("ended", END, END),
+        ] {
+            let now = now.parse().expect("a time");
+            assert_eq!(end_text(&auction(status, &Value::Null), now), shown);
+        }
+    }
 }
