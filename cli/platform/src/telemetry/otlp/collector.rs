@@ -15,7 +15,6 @@ use serde_json::Value;
 
 use super::options::Options;
 
-const AGENT: &str = "Spacegrid";
 /// A longer message of the collector is truncated.
 const MESSAGE_CHARS_MAX: usize = 200;
 /// Shorter words of a header, such as `Basic`, are not treated as secrets.
@@ -83,9 +82,9 @@ impl Collector {
     fn request(&self, json: &str) -> anyhow::Result<Request<Bytes>> {
         let mut headers = self.headers.clone();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-        headers
-            .entry(USER_AGENT)
-            .or_insert(HeaderValue::from_static(AGENT));
+        if let Ok(agent) = HeaderValue::try_from(format!("spacegrid/{}", grid::program_version())) {
+            headers.entry(USER_AGENT).or_insert(agent);
+        }
         let body = if self.is_compressed {
             headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
             let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
