@@ -1,7 +1,8 @@
-//! Findings about who may confirm the payment of tickets, long checkout queues, lost payments, and the backlog of notifications.
+//! Findings about who may confirm the payment of tickets, test keys, long checkout queues, lost payments, and the backlog of notifications.
 
 use app_providers::{
-    ATTACHED_CHECKOUT_QUEUES, ATTACHED_RECONCILIATION, LongQueue, ReconciliationHealth,
+    ATTACHED_CHECKOUT_QUEUES, ATTACHED_RECONCILIATION, ATTACHED_TEST_KEY, LongQueue,
+    ReconciliationHealth,
 };
 use app_rules::accounts::person::{BACKLOG_BYTES_MAX, BacklogStatus, USER_BACKLOG_MAX};
 use cli_platform::doctor::{Finding, Severity, node_list};
@@ -26,6 +27,7 @@ pub(crate) fn check(statuses: &[&NodeStatus], backlogs: &Value) -> Vec<Finding> 
         .iter()
         .filter_map(|status| Some((status.node_id, cluster::gateway(status)?)));
     let mut findings = Vec::from_iter(buyers_confirm(gateways));
+    findings.extend(test_payments(statuses));
     for queues in statuses
         .iter()
         .filter_map(|status| status.attached.get(ATTACHED_CHECKOUT_QUEUES))
@@ -54,6 +56,21 @@ fn buyers_confirm(gateways: impl Iterator<Item = (u64, AttachedGateway)>) -> Opt
         action: "let the shop's server confirm holds, with a token of the role cashier, and turn the setting off \
                  (docs/operating/identity.md)"
             .to_owned(),
+    })
+}
+
+fn test_payments(statuses: &[&NodeStatus]) -> Option<Finding> {
+    let affected = statuses
+        .iter()
+        .filter(|status| status.attached.get(ATTACHED_TEST_KEY) == Some(&Value::Bool(true)));
+    let nodes: Vec<u64> = affected.map(|status| status.node_id).collect();
+    (!nodes.is_empty()).then(|| Finding {
+        code: "test_payments",
+        severity: Severity::Notice,
+        subject: node_list(&nodes),
+        cause: "a payment provider has a test key, so a test card buys real tickets".to_owned(),
+        evidence: Vec::new(),
+        action: "before you sell, put the live key into the provider's secret_key_file (docs/guides/payments.md)".to_owned(),
     })
 }
 

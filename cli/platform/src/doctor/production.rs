@@ -4,17 +4,19 @@ use grid::NodeStatus;
 
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
+use crate::status::backups::BackupStatus;
 use crate::status::cluster;
 use crate::status::placement::Placement;
 use crate::status::production::ProductionStatus;
 
 const REPLICAS_MIN: u32 = 3;
 /// Findings of other checks that are only notices while a grid is being tried.
-const RAISED: [&str; 4] = [
+const RAISED: [&str; 5] = [
     "audit_roots_unsigned",
     "buyers_confirm_payments",
     "no_backup_schedule",
     "quorum_in_one_zone",
+    "test_payments",
 ];
 
 /// An item of the checklist that each node must meet.
@@ -26,11 +28,11 @@ struct Item {
     action: &'static str,
 }
 
-const ITEMS: [Item; 8] = [
+const ITEMS: [Item; 7] = [
     Item {
         code: "no_authentication",
         severity: Severity::Warning,
-        is_missed: |_, node| node.trusts_callers,
+        is_missed: |status, _| BackupStatus::of(status).is_some_and(|node| !node.is_production),
         cause: "in mode `trusted`, any caller can act as any user",
         action: "set gateway.identity.mode to \"token\" (docs/operating/identity.md)",
     },
@@ -61,13 +63,6 @@ const ITEMS: [Item; 8] = [
         is_missed: |_, node| node.is_demo,
         cause: "the grid has sample data, and a sandbox takes its emails and payments",
         action: "create a new grid in another data directory, without --demo and --showcase",
-    },
-    Item {
-        code: "test_payments",
-        severity: Severity::Warning,
-        is_missed: |_, node| node.has_test_payment_key,
-        cause: "a payment provider has a test key, so a test card buys real tickets",
-        action: "put the live key into the provider's secret_key_file (docs/guides/payments.md)",
     },
     Item {
         code: "no_payment_provider",
@@ -185,10 +180,8 @@ mod tests {
     fn each_missed_item_is_the_only_finding_and_only_for_production() {
         assert_eq!(examine(&ready()), []);
         let facts = [
-            ("trusts_callers", "no_authentication"),
             ("is_quick_build", "quick_build"),
             ("is_demo", "demo_grid"),
-            ("has_test_payment_key", "test_payments"),
             ("lacks_payment_provider", "no_payment_provider"),
             ("lacks_mail_server", "no_mail_server"),
         ];
@@ -197,7 +190,6 @@ mod tests {
             (ATTACHED_PRODUCTION, Value::Null, "not_checked"),
             (ATTACHED_PLACEMENT, placement(1, "c"), "too_few_replicas"),
             (ATTACHED_PLACEMENT, placement(3, ""), "no_zones"),
-            (ATTACHED_BACKUP, json!({}), "no_backup_schedule"),
         ];
         for (key, value, code) in facts.into_iter().chain(others) {
             let mut observed = ready();
@@ -206,6 +198,17 @@ mod tests {
             observed.is_for_production = false;
             assert_eq!(examine(&observed), [], "{code}");
         }
+    }
+
+    #[test]
+    fn a_node_in_mode_trusted_without_backups_gets_two_warnings() {
+        let mut observed = ready();
+        attach(&mut observed, 1, ATTACHED_BACKUP, json!({}));
+        for code in ["no_authentication", "no_backup_schedule"] {
+            assert_eq!(by_code(&observed, code).severity, Severity::Warning);
+        }
+        observed.is_for_production = false;
+        assert_eq!(examine(&observed), []);
     }
 
     #[test]

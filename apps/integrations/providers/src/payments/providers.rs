@@ -26,6 +26,9 @@ use crate::payments::provider_webhooks::LookupCache;
 use crate::payments::stripe::{Stripe, amounts};
 use crate::payments::yookassa::YooKassa;
 
+/// The key under which a node's status says whether a provider has a test key.
+pub const ATTACHED_TEST_KEY: &str = "has_test_payment_key";
+
 /// The outcome of one attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Attempt<T = TaskResult> {
@@ -438,6 +441,14 @@ impl Providers {
             Some(Provider::Stripe(_)) if money.minor > 0 => amounts::check_price(money),
             _ => Ok(()),
         }
+    }
+
+    pub(crate) fn has_test_key(&self) -> bool {
+        self.all.iter().any(|entry| match &entry.provider {
+            Provider::Plain(_) => false,
+            Provider::Stripe(api) => api.has_test_key(),
+            Provider::YooKassa(api) => api.has_test_key(),
+        })
     }
 
     /// The providers, for health reports.

@@ -162,7 +162,7 @@ async fn run_until_end(
     );
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
-    ProductionStatus::attach(&node.client(), settings.clone(), args.demo_pages.is_some());
+    ProductionStatus::attach(&node.client(), &settings, args.demo_pages.is_some());
     if let Some(url) = &database_url {
         pump.start_external(url);
     }

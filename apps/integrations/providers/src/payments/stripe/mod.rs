@@ -54,6 +54,7 @@ const CARD: &str = "card";
 #[derive(Clone, Debug)]
 pub(crate) struct Stripe {
     pub(super) service: Service,
+    key: Reloading<String>,
     /// The payment methods offered when seats cannot wait for a bank's confirmation.
     payment_methods: Vec<String>,
 }
@@ -117,21 +118,33 @@ fn reason(answer: &Value) -> Option<&str> {
     answer["error"]["message"].as_str()
 }
 
+fn is_test_key(key: &str) -> bool {
+    key.starts_with("sk_test_") || key.starts_with("rk_test_")
+}
+
 impl Stripe {
     pub(crate) fn new(
         url: &str,
         key: Reloading<String>,
         payment_methods: &[String],
     ) -> std::io::Result<Self> {
-        let first = key.get();
-        let is_test_key = first.starts_with("sk_test_") || first.starts_with("rk_test_");
-        let limits = if is_test_key { TEST_LIMITS } else { LIMITS };
+        let limits = if is_test_key(&key.get()) {
+            TEST_LIMITS
+        } else {
+            LIMITS
+        };
+        let bearer = key.clone();
         let service = Service::new(url, None, reason)?
-            .with_authorization(move || format!("Bearer {}", key.get()));
+            .with_authorization(move || format!("Bearer {}", bearer.get()));
         Ok(Self {
             service: service.with_limits(limits),
+            key,
             payment_methods: payment_methods.to_vec(),
         })
+    }
+
+    pub(super) fn has_test_key(&self) -> bool {
+        is_test_key(&self.key.get())
     }
 
     async fn get<T: DeserializeOwned>(

@@ -273,6 +273,24 @@ fn lines(requests: &[ReceivedRequest]) -> Vec<&str> {
 }
 
 #[tokio::test]
+async fn a_test_key_is_recognised_after_each_replacement() {
+    let mut file = std::path::PathBuf::new();
+    let fixture = Fixture::with(None, |settings| {
+        file.clone_from(&settings.stripe.as_ref().expect("set").secret_key_file);
+    })
+    .await;
+    for (key, is_test) in [
+        ("sk_live_test_", false),
+        ("\u{feff}rk_test_4e\r\n", true),
+        ("live_4e", false),
+        ("test_4e", true),
+    ] {
+        std::fs::write(&file, key).expect("written");
+        assert_eq!(fixture.providers.has_test_key(), is_test, "{key}");
+    }
+}
+
+#[tokio::test]
 async fn a_currency_that_no_provider_accepts_is_declined() {
     let fixture = Fixture::new().await;
     let (attempt, requests) = fixture.attempt(&open("JPY"), &[]).await;

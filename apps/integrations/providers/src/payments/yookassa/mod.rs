@@ -47,6 +47,7 @@ const CARD: &str = "bank_card";
 #[derive(Clone, Debug)]
 pub(crate) struct YooKassa {
     pub(super) service: Service,
+    key: grid_config::Reloading<String>,
     /// The payment method to use when the seats cannot wait for a slow one.
     way: Option<String>,
     receipts: Option<ReceiptSettings>,
@@ -191,7 +192,7 @@ impl YooKassa {
         settings: &YooKassaSettings,
         secret: grid_config::Reloading<String>,
     ) -> std::io::Result<Self> {
-        let shop_id = settings.shop_id.clone();
+        let (shop_id, key) = (settings.shop_id.clone(), secret.clone());
         let service =
             Service::new(&settings.api_url, None, reason)?.with_authorization(move || {
                 let login = STANDARD.encode(format!("{shop_id}:{}", secret.get()));
@@ -199,9 +200,14 @@ impl YooKassa {
             });
         Ok(Self {
             service: service.with_limits(LIMITS),
+            key,
             way: settings.way.clone(),
             receipts: settings.receipts.clone(),
         })
+    }
+
+    pub(super) fn has_test_key(&self) -> bool {
+        self.key.get().starts_with("test_")
     }
 
     /// Whether the shop issues receipts, and so needs the buyer's address.
