@@ -6,6 +6,7 @@ use grid::ClockJump;
 
 use super::finding::{Finding, Severity};
 use super::observations::{GatewayAnswer, NodeObservation, Observations, node_list};
+use crate::status::cluster::feature_levels;
 
 /// A larger clock skew is a warning, because holds and auctions end by the leader's clock.
 const SKEW_WARNING_MS: i64 = 500;
@@ -266,14 +267,7 @@ fn versions(observed: &Observations) -> Option<Finding> {
 /// Reports an upgrade that can be finished: every node supports a higher feature level than the grid uses.
 fn unfinished_upgrade(observed: &Observations) -> Option<Finding> {
     let all_answer = observed.statuses().count() == observed.nodes.len();
-    let known = observed
-        .statuses()
-        .map(|(_, status)| status.rules_known)
-        .min()?;
-    let followed = observed
-        .statuses()
-        .map(|(_, status)| status.rules_followed)
-        .max()?;
+    let (followed, known) = feature_levels(observed.statuses().map(|(_, status)| status))?;
     (all_answer && known > followed).then(|| Finding {
         code: "upgrade_unfinished",
         severity: Severity::Notice,

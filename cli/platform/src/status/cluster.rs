@@ -116,6 +116,14 @@ pub(crate) fn outside(status: &NodeStatus) -> Vec<ExternalService> {
     attached(status, ATTACHED_EXTERNAL_SERVICES).unwrap_or_default()
 }
 
+/// The grid's feature level, and the highest that all these nodes support.
+pub(crate) fn feature_levels<'a>(
+    statuses: impl Iterator<Item = &'a NodeStatus>,
+) -> Option<(u16, u16)> {
+    let levels = statuses.map(|node| (node.rules_followed, node.rules_known));
+    levels.reduce(|one, other| (one.0.max(other.0), one.1.min(other.1)))
+}
+
 impl ClusterStatus {
     pub async fn fetch(api: &Api) -> anyhow::Result<Self> {
         api.get("/admin/v1/status").await

@@ -355,9 +355,7 @@ fn reasons(cluster: &ClusterStatus) -> String {
 }
 
 fn feature_level(cluster: &ClusterStatus) -> String {
-    let active = cluster.statuses().map(|node| node.rules_followed).max();
-    let supported = cluster.statuses().map(|node| node.rules_known).min();
-    match active.zip(supported) {
+    match cluster::feature_levels(cluster.statuses()) {
         Some((active, supported)) if supported > active => {
             format!("feature level: {active}; the nodes that answer support {supported}\n")
         }
