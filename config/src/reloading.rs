@@ -81,16 +81,20 @@ impl<T: 'static> Reloading<T> {
     }
 }
 
+fn read_trimmed(path: &Path) -> std::io::Result<String> {
+    let text = std::fs::read_to_string(path)?;
+    Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
+}
+
 impl Reloading<String> {
-    /// The text of one file, without surrounding whitespace.
+    /// The text of one file, without a byte order mark and surrounding whitespace.
     ///
     /// # Errors
     /// If the file is unreadable or empty.
     pub fn secret(path: &Path) -> std::io::Result<Self> {
         let path = path.to_owned();
         Self::new(vec![path.clone()], move || {
-            let text = std::fs::read_to_string(&path)?;
-            match text.trim() {
+            match read_trimmed(&path)?.as_str() {
                 "" => Err(std::io::Error::other("the file contains no secret")),
                 secret => Ok(secret.to_owned()),
             }
@@ -104,7 +108,7 @@ impl Reloading<String> {
     pub fn secret_or_empty(path: &Path) -> std::io::Result<Self> {
         let path = path.to_owned();
         Self::new(vec![path.clone()], move || {
-            let secret = std::fs::read_to_string(&path)?.trim().to_owned();
+            let secret = read_trimmed(&path)?;
             if secret.is_empty() {
                 tracing::warn!(file = %path.display(), "the file is empty: write the secret into it");
             }
@@ -129,9 +133,10 @@ mod tests {
         assert_eq!(*secret.get(), "one");
         std::fs::remove_file(&path).unwrap();
         assert_eq!(*secret.get(), "one");
-        for (text, expected) in [("", "one"), ("two", "two"), ("six", "six")] {
+        for (text, expected) in [("", "one"), ("two", "two"), ("\u{feff}six\r\n", "six")] {
             std::fs::write(&path, text).unwrap();
             assert_eq!(*secret.get(), expected);
         }
+        assert_eq!(*Reloading::secret(&path).unwrap().get(), "six");
     }
 }
