@@ -43,7 +43,7 @@ pub(crate) mod tests;
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::time::Duration;
 
 use async_recursion::async_recursion;
@@ -144,6 +144,8 @@ pub struct Pump {
 struct Statuses {
     client: GridClient<Platform>,
     writers: Arc<Vec<watch::Receiver<WriterStatus>>>,
+    /// For each writer: see [`WriterStatus::update_lag`]. Zero while it has no such backlog.
+    unread_since_ms: Arc<Vec<AtomicU64>>,
 }
 
 impl Pump {
@@ -210,6 +212,7 @@ impl Pump {
         ]);
         let statuses = Statuses {
             client: options.client,
+            unread_since_ms: Arc::new(receivers.iter().map(|_| AtomicU64::new(0)).collect()),
             writers: Arc::new(receivers),
         };
         let lag_publisher = jobs.start(&LAG_JOB, |job| {
@@ -342,7 +345,7 @@ impl Statuses {
     fn read(&self) -> Vec<WriterStatus> {
         let now_ms = wall_clock_ms();
         let mut statuses = Vec::with_capacity(self.writers.len());
-        for writer in self.writers.iter() {
+        for (writer, unread_since_ms) in self.writers.iter().zip(&*self.unread_since_ms) {
             let mut status = writer.borrow().clone();
             let applied = self.client.applied_index(status.partition);
             if let (true, Some(applied)) = (status.active, applied) {
@@ -353,9 +356,7 @@ impl Statuses {
                 let bytes = self.client.log_bytes_after(status.partition, checkpoint);
                 status.behind_bytes = Some(bytes);
             }
-            status.behind_ms = status
-                .oldest_unwritten_at_ms
-                .map_or(0, |oldest| now_ms.saturating_sub(oldest));
+            status.update_lag(now_ms, unread_since_ms);
             statuses.push(status);
         }
         statuses

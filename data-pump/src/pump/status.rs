@@ -1,5 +1,7 @@
 //! The status that a partition writer reports.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
@@ -90,7 +92,8 @@ pub struct WriterStatus {
     /// The approximate size of those entries, in bytes.
     #[serde(default)]
     pub behind_bytes: Option<u64>,
-    /// The age of the oldest change that this writer has seen and not yet written; 0 when there is none.
+    /// The age of the oldest change that is not yet written; 0 when there is none. If the writer cannot read the change, its age
+    /// counts from when this node first noticed the backlog.
     pub behind_ms: u64,
     /// Changes put in `dead_letter` by this writer since it started.
     #[serde(rename = "parked")]
@@ -186,6 +189,20 @@ impl WriterStatus {
         self.stuck = false;
     }
 
+    /// Sets `behind_ms`. A writer reads changes only while it can write, so for a blocked one the caller keeps `unread_since_ms`.
+    pub(super) fn update_lag(&mut self, now_ms: u64, unread_since_ms: &AtomicU64) {
+        let is_blocked = matches!(
+            self.state(),
+            WriterState::WaitingForDatabase | WriterState::Stopped | WriterState::Paused
+        );
+        let noticed_ms = Some(unread_since_ms.load(Ordering::Relaxed)).filter(|ms| *ms > 0);
+        let noticed_ms =
+            (is_blocked && self.behind_entries > Some(0)).then(|| noticed_ms.unwrap_or(now_ms));
+        unread_since_ms.store(noticed_ms.unwrap_or(0), Ordering::Relaxed);
+        let oldest_ms = self.oldest_unwritten_at_ms.or(noticed_ms);
+        self.behind_ms = oldest_ms.map_or(0, |oldest| now_ms.saturating_sub(oldest));
+    }
+
     /// Summarises the status as a single state.
     #[must_use]
     pub fn state(&self) -> WriterState {
@@ -248,6 +265,30 @@ mod tests {
         assert_eq!(changed.error_kind, Some(WriterErrorKind::SchemaChanged));
         changed.opened(true);
         assert_eq!(changed.error_kind, None);
+    }
+
+    #[test]
+    fn a_backlog_ages_while_the_database_is_down() {
+        let unread_since_ms = AtomicU64::new(0);
+        for (now_ms, is_down, entries, read_at_ms, lag_ms) in [
+            (1_000, true, 0, None, 0),
+            (2_000, true, 1, None, 0),
+            (37_000, true, 9, None, 35_000),
+            (38_000, false, 9, Some(1_500), 36_500),
+            (39_000, false, 1, None, 0),
+            (40_000, true, 1, None, 0),
+        ] {
+            let mut writer = WriterStatus {
+                active: true,
+                checkpoint_index: Some(1),
+                behind_entries: Some(entries),
+                last_error: is_down.then(|| "connection refused".to_owned()),
+                oldest_unwritten_at_ms: read_at_ms,
+                ..WriterStatus::new(PartitionId(0))
+            };
+            writer.update_lag(now_ms, &unread_since_ms);
+            assert_eq!(writer.behind_ms, lag_ms, "at {now_ms}");
+        }
     }
 
     #[test]

@@ -250,7 +250,7 @@ pub(super) const SECTIONS: &[Section] = &[
         metrics: metrics! {
             Gauge Count pump_lag_entries [partition] "on the leader, entries not yet written to SQL"
             Gauge Bytes pump_lag_bytes [partition] "size of the unwritten entries"
-            Gauge Seconds pump_lag_seconds [partition] "age of the oldest change read but not yet written"
+            Gauge Seconds pump_lag_seconds [partition] "age of the oldest change that is not yet written"
             Gauge Bytes grid_backlog_bytes [] "backlog: log retained until the database has it"
             Gauge Bytes grid_backlog_drained_bytes_per_second [] "the backlog's drain rate"
             Gauge Count grid_backlog_slows [] "1 while the backlog throttles or rejects new commands"
