@@ -1,7 +1,7 @@
 //! Findings about who may confirm the payment of tickets, test keys, long checkout queues, lost payments, and the backlog of notifications.
 
 use app_providers::{
-    ATTACHED_CHECKOUT_QUEUES, ATTACHED_RECONCILIATION, ATTACHED_TEST_KEY, LongQueue,
+    ATTACHED_CHECKOUT_QUEUES, ATTACHED_NO_LIVE_KEY, ATTACHED_RECONCILIATION, LongQueue,
     ReconciliationHealth,
 };
 use app_rules::accounts::person::{BACKLOG_BYTES_MAX, BacklogStatus, USER_BACKLOG_MAX};
@@ -62,15 +62,15 @@ fn buyers_confirm(gateways: impl Iterator<Item = (u64, AttachedGateway)>) -> Opt
 fn test_payments(statuses: &[&NodeStatus]) -> Option<Finding> {
     let affected = statuses
         .iter()
-        .filter(|status| status.attached.get(ATTACHED_TEST_KEY) == Some(&Value::Bool(true)));
+        .filter(|status| status.attached.get(ATTACHED_NO_LIVE_KEY) == Some(&Value::Bool(true)));
     let nodes: Vec<u64> = affected.map(|status| status.node_id).collect();
     (!nodes.is_empty()).then(|| Finding {
         code: "test_payments",
         severity: Severity::Notice,
         subject: node_list(&nodes),
-        cause: "a payment provider has a test key, so a test card buys real tickets".to_owned(),
+        cause: "a payment provider has no live key: with a test key a test card buys real tickets, and with any other no payment works".to_owned(),
         evidence: Vec::new(),
-        action: "before you sell, put the live key into the provider's secret_key_file (docs/guides/payments.md)".to_owned(),
+        action: "before you sell, put the live secret key, without quotes, into the provider's secret_key_file (docs/guides/payments.md)".to_owned(),
     })
 }
 

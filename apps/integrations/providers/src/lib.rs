@@ -24,4 +24,4 @@ pub use passes::{PassUpdater, SavedPasses, register_google_event};
 pub use payments::limits::LimitSettings;
 pub use payments::lost_period::{ATTACHED_RECONCILIATION, ReconciliationHealth};
 pub use payments::pacer::{ATTACHED_CHECKOUT_QUEUES, LongQueue};
-pub use payments::providers::{ATTACHED_TEST_KEY, PaymentOwner, ProviderError, Providers};
+pub use payments::providers::{ATTACHED_NO_LIVE_KEY, PaymentOwner, ProviderError, Providers};

@@ -218,8 +218,8 @@ impl JobRunner for AppJobRunner {
 
     fn background_jobs(self: Arc<Self>, client: &GridClient<Platform>) -> Vec<jobs::Task> {
         let providers = self.providers.clone();
-        client.attach(crate::ATTACHED_TEST_KEY, move || {
-            providers.has_test_key().into()
+        client.attach(crate::ATTACHED_NO_LIVE_KEY, move || {
+            providers.lacks_live_key().into()
         });
         let (jobs, providers) = (client.jobs(), self.providers.clone());
         let polling = jobs.run_for(&PAYMENTS, "polling", |job| async move {

@@ -26,8 +26,8 @@ use crate::payments::provider_webhooks::LookupCache;
 use crate::payments::stripe::{Stripe, amounts};
 use crate::payments::yookassa::YooKassa;
 
-/// The key under which a node's status says whether a provider has a test key.
-pub const ATTACHED_TEST_KEY: &str = "has_test_payment_key";
+/// The key under which a node's status says whether a provider lacks a live key.
+pub const ATTACHED_NO_LIVE_KEY: &str = "lacks_live_payment_key";
 
 /// The outcome of one attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -443,11 +443,11 @@ impl Providers {
         }
     }
 
-    pub(crate) fn has_test_key(&self) -> bool {
+    pub(crate) fn lacks_live_key(&self) -> bool {
         self.all.iter().any(|entry| match &entry.provider {
             Provider::Plain(_) => false,
-            Provider::Stripe(api) => api.has_test_key(),
-            Provider::YooKassa(api) => api.has_test_key(),
+            Provider::Stripe(api) => !api.has_live_key(),
+            Provider::YooKassa(api) => !api.has_live_key(),
         })
     }
 

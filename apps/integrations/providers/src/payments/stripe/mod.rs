@@ -118,21 +118,15 @@ fn reason(answer: &Value) -> Option<&str> {
     answer["error"]["message"].as_str()
 }
 
-fn is_test_key(key: &str) -> bool {
-    key.starts_with("sk_test_") || key.starts_with("rk_test_")
-}
-
 impl Stripe {
     pub(crate) fn new(
         url: &str,
         key: Reloading<String>,
         payment_methods: &[String],
     ) -> std::io::Result<Self> {
-        let limits = if is_test_key(&key.get()) {
-            TEST_LIMITS
-        } else {
-            LIMITS
-        };
+        let first = key.get();
+        let is_test_key = first.starts_with("sk_test_") || first.starts_with("rk_test_");
+        let limits = if is_test_key { TEST_LIMITS } else { LIMITS };
         let bearer = key.clone();
         let service = Service::new(url, None, reason)?
             .with_authorization(move || format!("Bearer {}", bearer.get()));
@@ -143,8 +137,9 @@ impl Stripe {
         })
     }
 
-    pub(super) fn has_test_key(&self) -> bool {
-        is_test_key(&self.key.get())
+    pub(super) fn has_live_key(&self) -> bool {
+        let key = self.key.get();
+        key.starts_with("sk_live_") || key.starts_with("rk_live_")
     }
 
     async fn get<T: DeserializeOwned>(

@@ -273,20 +273,27 @@ fn lines(requests: &[ReceivedRequest]) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn a_test_key_is_recognised_after_each_replacement() {
-    let mut file = std::path::PathBuf::new();
-    let fixture = Fixture::with(None, |settings| {
-        file.clone_from(&settings.stripe.as_ref().expect("set").secret_key_file);
-    })
-    .await;
-    for (key, is_test) in [
-        ("sk_live_test_", false),
-        ("\u{feff}rk_test_4e\r\n", true),
-        ("live_4e", false),
-        ("test_4e", true),
+async fn only_a_providers_own_live_key_counts_as_live() {
+    for (is_stripe, key, is_live) in [
+        (true, "\u{feff}rk_live_4e\r\n", true),
+        (true, "sk_test_4e", false),
+        (true, "pk_live_4e", false),
+        (true, "\"sk_live_4e\"", false),
+        (false, "live_4e", true),
+        (false, "test_4e", false),
     ] {
+        let mut file = std::path::PathBuf::new();
+        let fixture = Fixture::with(None, |settings| {
+            file.clone_from(&settings.stripe.as_ref().expect("set").secret_key_file);
+            match is_stripe {
+                true => settings.yookassa = None,
+                false => settings.stripe = None,
+            }
+        })
+        .await;
+        assert!(fixture.providers.lacks_live_key());
         std::fs::write(&file, key).expect("written");
-        assert_eq!(fixture.providers.has_test_key(), is_test, "{key}");
+        assert_eq!(fixture.providers.lacks_live_key(), !is_live, "{key}");
     }
 }
 

@@ -206,8 +206,8 @@ impl YooKassa {
         })
     }
 
-    pub(super) fn has_test_key(&self) -> bool {
-        self.key.get().starts_with("test_")
+    pub(super) fn has_live_key(&self) -> bool {
+        self.key.get().starts_with("live_")
     }
 
     /// Whether the shop issues receipts, and so needs the buyer's address.
