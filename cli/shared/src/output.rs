@@ -114,11 +114,28 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(escaped)
 }
 
-/// Writes one line, ignoring a broken pipe.
 fn line(text: &str) -> anyhow::Result<()> {
-    match (&STDOUT).write_all(format!("{text}\n").as_bytes()) {
+    write_stdout(format!("{text}\n").as_bytes())
+}
+
+/// Writes the bytes unchanged, also with `--json`.
+///
+/// # Errors
+/// If the write fails. A reader that has left, such as `head`, is no error.
+pub fn write_stdout(bytes: &[u8]) -> anyhow::Result<()> {
+    match (&STDOUT).write_all(bytes) {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
         written => Ok(written?),
+    }
+}
+
+/// A path for a suggested command, quoted if a shell would otherwise split or expand it.
+#[must_use]
+pub fn shell_word(path: &std::path::Path) -> String {
+    let text = path.to_string_lossy();
+    match text.contains(|c: char| !c.is_alphanumeric() && !"/._-+:@,=".contains(c)) {
+        true => format!("'{}'", text.replace('\'', r"'\''")),
+        false => text.into_owned(),
     }
 }
 
@@ -186,6 +203,17 @@ mod tests {
             ("\u{202e}txt", "\\u{202e}txt"),
         ] {
             assert_eq!(plain(name), shown);
+        }
+    }
+
+    #[test]
+    fn a_path_in_a_suggested_command_is_one_word() {
+        for (path, word) in [
+            ("/var/daten-ü", "/var/daten-ü"),
+            ("my data", "'my data'"),
+            ("$o'n", r"'$o'\''n'"),
+        ] {
+            assert_eq!(shell_word(path.as_ref()), word);
         }
     }
 

@@ -224,7 +224,10 @@ async fn show(context: &Context, auction_id: &str) -> anyhow::Result<()> {
         if let Some(Estimate { low, high }) = &auction.estimate {
             text.push_str(&format!("estimate: {low} to {high}\n"));
         }
-        format!("{text}\n{rows}")
+        match bids.is_empty() {
+            true => text + "no bids",
+            false => format!("{text}\n{rows}"),
+        }
     })
 }
 
@@ -255,7 +258,7 @@ fn state_text(auction: &Auction) -> String {
             format!("{status}, not sold ({reason})")
         }
         None if status == "scheduled" => format!(
-            "{status} from {} to {}; the first bid must be at least {}",
+            "{status} from {:.3} to {}; the first bid must be at least {}",
             auction.start_time, auction.end_time, auction.minimum_next
         ),
         None if auction.can_still_sell() => format!(
@@ -287,8 +290,8 @@ fn text_of(value: &Value) -> &str {
 mod tests {
     use super::*;
 
-    const START: &str = "2027-03-01T10:00:00Z";
-    const END: &str = "2027-03-01T12:00:00Z";
+    const START: &str = "2027-03-01T10:00:00.000Z";
+    const END: &str = "2027-03-01T12:00:00.000Z";
 
     fn auction(status: &str, outcome: &Value) -> Auction {
         let (id, euros) = (

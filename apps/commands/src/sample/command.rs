@@ -1,11 +1,10 @@
 //! `grid sample`: prints sample files for `grid import`.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::Subcommand;
-use cli_shared::output::Output;
+use cli_shared::output::{Output, write_stdout};
 
 use crate::sample;
 
@@ -51,6 +50,5 @@ pub(crate) fn run(output: Output, command: SampleCommand) -> anyhow::Result<()> 
             None => sample::LOTS.to_owned(),
         },
     };
-    std::io::stdout().lock().write_all(text.as_bytes())?;
-    Ok(())
+    write_stdout(text.as_bytes())
 }

@@ -17,7 +17,8 @@ use crate::status::cluster::ClusterStatus;
 const RESTORE_NOTICE: &str = "The restored grid holds its payments, refunds, emails, webhooks, export, scheduled backups and scaling, so that no \
      customer is charged twice. Once the old grid is gone for good, start this one and run `grid outbox release`. \
      If it takes payments, continue with `grid reconcile status`. \
-     No restore keeps the revocations of users' tokens: repeat `grid token revoke` for any that have not expired";
+     No restore keeps the revocations of users' tokens: repeat `grid token revoke` for any that have not expired. \
+     Services need new tokens";
 
 static JOB: JobSpec = JobSpec::internal(
     "restore_hold",

@@ -136,12 +136,16 @@ async fn read_instructions(sender: mpsc::Sender<Instruction>) {
 /// Binds a socket, waiting for a predecessor that is still stopping.
 pub(crate) async fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
     let deadline = Instant::now() + PREDECESSOR_WAIT;
+    let mut has_warned = false;
     loop {
         match TcpListener::bind(address) {
             Ok(listener) => return Ok(listener),
             Err(error)
                 if error.kind() == std::io::ErrorKind::AddrInUse && Instant::now() < deadline =>
             {
+                if !std::mem::replace(&mut has_warned, true) {
+                    tracing::warn!(%address, "the address is in use: waiting for the other process to stop");
+                }
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
             Err(error) => {

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{Output, table, with_commas};
+use cli_shared::output::{Output, shell_word, table, with_commas};
 
 use super::backup_store::{self, SourceArgs, StoreArgs};
 use crate::application::Build;
@@ -143,7 +143,7 @@ pub(crate) async fn run(
                     restored.nodes,
                     restored.partitions,
                     restored.data_dir.display(),
-                    restored.data_dir.display(),
+                    shell_word(&restored.data_dir),
                     policy_text(&restored),
                     restored.notice
                 )

@@ -2,7 +2,7 @@
 
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use cli_shared::output::{table, with_commas};
+use cli_shared::output::{shell_word, table, with_commas};
 
 use crate::application::Build;
 use crate::recovery::outbox_hold::notice;
@@ -61,7 +61,7 @@ fn text(restored: &RestoredGrid) -> String {
     let latest = latest.map_or_else(String::new, |at| format!(", up to an entry of {at}"));
     let backup = restored.backup.as_ref();
     let backup = backup.map_or_else(String::new, BackupReport::text) + &lost_text(restored);
-    let directory = restored.data_dir.display();
+    let directory = shell_word(&restored.data_dir);
     let next = if restored.continued {
         format!(
             "the database now belongs to the new grid, and the old one can't write there any more; start it \

@@ -1,9 +1,8 @@
 //! `grid completions`: generates a shell completion script from the same definitions as `--help`.
 
-use std::io::Write;
-
 use clap::{Args, Command};
 use clap_complete::Shell;
+use cli_shared::output::write_stdout;
 
 /// `grid completions`
 #[derive(Clone, Copy, Debug, Args)]
@@ -14,10 +13,7 @@ pub(crate) struct CompletionsArgs {
 
 /// Prints the script. `--json` has no effect.
 pub(crate) fn run(grid: Command, args: CompletionsArgs) -> anyhow::Result<()> {
-    std::io::stdout()
-        .lock()
-        .write_all(&script(grid, args.shell))?;
-    Ok(())
+    write_stdout(&script(grid, args.shell))
 }
 
 fn script(mut grid: Command, shell: Shell) -> Vec<u8> {

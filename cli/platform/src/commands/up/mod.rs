@@ -265,7 +265,7 @@ async fn refuse_foreign_database(
     let Some(owner) = data_pump::database::owner(url).await else {
         return Ok(());
     };
-    let directory = context.data_dir.path().display();
+    let directory = cli_shared::output::shell_word(context.data_dir.path());
     let text = format!(
         "there is no grid in {directory}, and the database belongs to grid {owner}. Is the disk with the data directory \
          mounted? If it is lost, `grid --data-dir {directory} restore` rebuilds the grid from the database; a new grid \

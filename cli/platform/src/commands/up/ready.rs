@@ -6,7 +6,7 @@ use std::time::Duration;
 use cli_shared::admin_token;
 use cli_shared::context::Context;
 use cli_shared::data_dir::{GatewayPort, GridFile, NodeEntry};
-use cli_shared::output::{Output, counted};
+use cli_shared::output::{Output, counted, shell_word};
 use cli_shared::quick_build;
 use grid_core::restore::is_staging_id;
 use serde_json::json;
@@ -235,6 +235,7 @@ impl Ready<'_> {
             && self.context.data_dir.path()
                 != std::env::current_dir().unwrap_or_default().join("data")
         {
+            let directory = shell_word(self.context.data_dir.path());
             text.push_str(&format!("(each with --data-dir {directory})\n"));
         }
         text.push_str(&path_advice().unwrap_or_default());
