@@ -7,6 +7,7 @@
  */
 /** @import { SpacegridOptions } from "./spacegrid.js" */
 import { createHash } from "node:crypto";
+import { emitWarning } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Spacegrid } from "./spacegrid.js";
 
@@ -85,7 +86,7 @@ export class Router {
   constructor(main, options) {
     this.main = /** @type {Client} */ (main);
     this.options = options;
-    /** The main gateway's answer, while the client routes. @type {{partitions: number, grouped: Record<string, boolean>} | undefined} */
+    /** The main gateway's answer, while the client routes. @type {{grid?: string, partitions: number, grouped: Record<string, boolean>} | undefined} */
     this.routes = undefined;
     /** By address. A closed one stays during the pause before the next. @type {Map<string, Direct>} */
     this.direct = new Map();
@@ -202,8 +203,12 @@ export class Router {
       if (!pong) {
         return;
       }
-      if (!pong.routes?.leads.length) {
+      if (!pong.routes?.leads.length || !this.routes) {
         break;
+      }
+      if (pong.routes.grid !== this.routes.grid) {
+        emitWarning(`${url} and ${this.main._socketUrl} belong to different grids: remove one address`);
+        return;
       }
       direct.leads = new Set(pong.routes.leads);
       await pause(TICK_MS);

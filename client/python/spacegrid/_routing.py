@@ -133,8 +133,11 @@ class Router:
     async def _follow_leaders(self, url: str, connection: Connection) -> None:
         pid = os.getpid()
         try:
-            while self._wants(url) and (leads := (await ask_routes(connection)).get("leads")):
-                self._direct[connection] = set(leads)
+            while self._wants(url) and (routes := await ask_routes(connection)).get("leads") and self._routes:
+                if routes.get("grid") != self._routes.get("grid"):
+                    LOG.warning("%s and %s belong to different grids: remove one address", url, self.main_url)
+                    return
+                self._direct[connection] = set(routes["leads"])
                 await asyncio.sleep(TICK_S)
             if self._direct.pop(connection, None):
                 await asyncio.sleep(ANSWER_TIMEOUT_S)

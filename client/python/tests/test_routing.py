@@ -16,6 +16,27 @@ class Routing(unittest.IsolatedAsyncioTestCase):
         for data, is_grouped, slot in json.loads((Path(__file__).parents[2] / "tests/slots.json").read_bytes()):
             self.assertEqual(_routing.slot_of_call(data, {"bank/account": is_grouped}), slot)
 
+    async def test_a_gateway_of_another_grid_gets_no_calls(self) -> None:
+        self.enterContext(patch.multiple(_routing, TICK_S=0.01, BUSY_CALLS_MIN=0))
+        self.enterContext(patch.object(logging.getLogger("websockets.server"), "disabled", True))
+        sockets: list[ServerConnection] = []
+
+        async def handle(socket: ServerConnection) -> None:
+            name = "copy" if sockets else "main"
+            sockets.append(socket)
+            routes = {"grid": name, "partitions": 1, "leads": [0], "grouped": {"a/b": True}}
+            async for text in socket:
+                request = json.loads(text)
+                data = {"routes": routes} if "routes" in request else name
+                await socket.send(json.dumps({"id": request["id"], "type": "reply", "data": data}))
+
+        servers = [await self.enterAsyncContext(serve(handle, "127.0.0.1", 0)) for _ in range(2)]
+        async with Client([f"127.0.0.1:{next(iter(server.sockets)).getsockname()[1]}" for server in servers]) as grid:
+            with self.assertLogs(_routing.LOG, "WARNING") as logs:
+                while not logs.output:
+                    self.assertEqual(await grid.entity("a/b/c").query("get"), "main")
+            self.assertIn("different grids", logs.output[0])
+
     async def test_calls_follow_the_leader_and_keep_their_key_and_doubt(self) -> None:
         self.enterContext(patch.multiple(_routing, TICK_S=0.01, BUSY_CALLS_MIN=0, RECONNECT_PAUSE_S=0))
         # A direct connection ends without a closing handshake.

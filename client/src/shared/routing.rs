@@ -44,6 +44,8 @@ struct Pong {
 
 #[derive(Debug, Deserialize)]
 struct Routes {
+    /// Differs between grids.
+    grid: Option<String>,
     partitions: u16,
     leads: BTreeSet<u16>,
     grouped: BTreeMap<String, bool>,
@@ -171,6 +173,16 @@ impl Router {
             let Some(routes) = pong.routes.filter(|routes| !routes.leads.is_empty()) else {
                 break;
             };
+            let Some(main) = self.state().main.clone() else {
+                break;
+            };
+            if routes.grid != main.grid {
+                tracing::warn!(
+                    gateway,
+                    "the addresses belong to different grids: list only one grid's gateways"
+                );
+                return;
+            }
             self.state()
                 .direct
                 .insert(gateway, (routes.leads, sender.clone()));
@@ -237,6 +249,21 @@ mod tests {
             );
             assert!(router.state().entity_types.contains("a/b"));
             second.reply.send(Ok("{}".to_owned())).unwrap();
+        };
+        tokio::join!(router.follow_leaders(1, sender), gateway);
+        assert!(router.route("space_write", ENTRY).is_none());
+    }
+
+    #[tokio::test]
+    async fn a_gateway_of_another_grid_gets_no_calls() {
+        let routes = |grid| json!({"grid": grid, "partitions": 1, "leads": [0], "grouped": {}});
+        let router = Router::default();
+        router.state().main = Some(Arc::new(Routes::deserialize(&routes("a")).unwrap()));
+        let (sender, mut pings) = mpsc::channel::<Attempt>(1);
+        let gateway = async {
+            let pong = json!({"routes": routes("b")}).to_string();
+            pings.recv().await.unwrap().reply.send(Ok(pong)).unwrap();
+            assert!(pings.recv().await.is_none(), "the connection is given up");
         };
         tokio::join!(router.follow_leaders(1, sender), gateway);
         assert!(router.route("space_write", ENTRY).is_none());

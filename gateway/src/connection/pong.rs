@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use grid_core::PartitionId;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::auth::Caller;
 use crate::convert::now;
@@ -57,7 +58,12 @@ fn routes(shared: &Shared, entity_types: &[String]) -> Value {
             Some((name, shared.units.cached(unit)?.is_grouped(entity_type)?))
         })
         .collect();
-    json!({"partitions": layout.partitions(), "leads": leads, "grouped": grouped})
+    // A hash, because nodes without TLS admit a peer by the grid's ID.
+    let grid = format!(
+        "{:016x}",
+        xxh3_64(&shared.grid.client.grid_id().to_le_bytes())
+    );
+    json!({"grid": grid, "partitions": layout.partitions(), "leads": leads, "grouped": grouped})
 }
 
 #[cfg(test)]

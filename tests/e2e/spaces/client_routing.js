@@ -46,6 +46,25 @@ async function check(send, fault) {
   servers.forEach((server) => server.close());
 }
 
+async function checkAnotherGrid() {
+  const servers = ["main", "copy"].map((name) => new WebSocketServer({ host: "127.0.0.1", port: 0 }).on("connection", (socket) => {
+    const routes = { grid: name, partitions: 1, leads: [0], grouped: { "a/b": true } };
+    const data = { timestamp: 1, user: null, roles: [], routes, result: name };
+    socket.on("message", (text) => socket.send(JSON.stringify({ type: "reply", id: JSON.parse(text).id, data })));
+  }));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const grid = new Spacegrid({ url: servers.map((server) => `http://127.0.0.1:${server.address().port}`) });
+  let warning = "";
+  process.on("warning", ({ message }) => (warning += message));
+  const first = (await grid.entity("a/b/c").command("add")).result;
+  while (!warning.includes("different grids")) {
+    assert.equal((await grid.entity("a/b/c").command("add")).result, first);
+  }
+  grid.close();
+  servers.forEach((server) => server.close());
+}
+
+await checkAnotherGrid();
 await Promise.all(["lost", "deposed"].flatMap((fault) => [
   check((grid) => new Space(grid, "jobs").write("a", 1), fault),
   check(async (grid) => assert.equal((await grid.entity("a/b/c").command("add")).result, 1e40), fault),
