@@ -81,9 +81,13 @@ pub(super) struct Session {
 }
 
 /// When the caller's session expires, by the local clock.
-fn session_expiry(caller: &Caller, now: Instant) -> Option<Instant> {
+fn session_expiry(shared: &Shared, caller: &Caller, now: Instant) -> Option<Instant> {
     let end_ms = i64::try_from(caller.expires_at_s?.checked_mul(1_000)?).ok()?;
-    let left_ms = end_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
+    let mut left_ms = end_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
+    // The leeway has admitted an expired token. Ending its session at once would make the client reconnect in a loop.
+    if left_ms <= 0 {
+        left_ms += (shared.settings.identity.leeway_s * 1_000).cast_signed();
+    }
     Some(now + Duration::from_millis(u64::try_from(left_ms).unwrap_or(0)))
 }
 
@@ -147,7 +151,7 @@ pub(super) async fn run(
     }
     shared.metrics.connections.increment(1.0);
     let now = Instant::now();
-    let end = session_expiry(&caller, now);
+    let end = session_expiry(&shared, &caller, now);
     let mut session = Session {
         timer: Box::pin(tokio::time::sleep_until(first_deadline(&shared, now, end))),
         timer_due: now,
@@ -437,7 +441,7 @@ impl Session {
             *watches.reader.caller.lock() = caller;
         }
         self.outlet.set_viewer(caller.actor());
-        self.end = session_expiry(&caller, Instant::now());
+        self.end = session_expiry(&self.shared, &caller, Instant::now());
         self.shared.connections.renew(self.connection_id, caller);
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);

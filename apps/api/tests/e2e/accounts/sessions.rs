@@ -84,6 +84,19 @@ async fn a_ticket_opens_one_socket_of_its_user() {
 }
 
 #[tokio::test]
+async fn a_token_that_only_the_leeway_admits_gets_a_working_session() {
+    let provider = Provider::start(&[RSA]).await;
+    let grid = provider.grid(|identity| identity.leeway_s = 300).await;
+    let mut expired = claims(person(1), &["bidder"]);
+    (expired["iat"], expired["exp"]) = (json!(now_s() - 60), json!(now_s() - 5));
+    let mut anna = connect(&grid, &RSA.sign(&expired)).await;
+    for _ in 0..3 {
+        anna.assert_alive().await;
+    }
+    grid.stop().await;
+}
+
+#[tokio::test]
 async fn a_session_ends_with_its_token_unless_a_fresh_one_comes() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
