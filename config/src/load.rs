@@ -138,7 +138,12 @@ struct Filtered<'a, P>(P, Keys<'a>);
 
 impl<P: Provider> Provider for Filtered<'_, P> {
     fn metadata(&self) -> Metadata {
-        self.0.metadata()
+        let source = self.0.metadata();
+        // Figment puts its profile before a file's keys, and operators would search the file for it.
+        source.clone().interpolater(move |profile, path| {
+            let key = source.interpolate(profile, path);
+            key.strip_prefix("default.").unwrap_or(&key).to_owned()
+        })
     }
 
     fn data(&self) -> Result<Map<Profile, Dict>, figment::Error> {
@@ -214,7 +219,7 @@ mod tests {
             ("[loyalty]\npionts = 3\n", "`pionts`"),
             ("[payments]\npionts = 3\n", "`pionts`"),
             ("[loyality]\npoints = 3\n", "`loyality`"),
-            ("[payments]\npoints = 'many'\n", "payments.points"),
+            ("[payments]\npoints = 'many'\n", "\"payments.points\""),
         ] {
             let error = load_invented(text).expect_err(text).to_string();
             assert!(error.contains(expected), "{text}: {error}");
