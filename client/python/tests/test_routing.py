@@ -32,7 +32,7 @@ class Routing(unittest.IsolatedAsyncioTestCase):
 
         servers = [await self.enterAsyncContext(serve(handle, "127.0.0.1", 0)) for _ in range(2)]
         async with Client([f"127.0.0.1:{next(iter(server.sockets)).getsockname()[1]}" for server in servers]) as grid:
-            with self.assertLogs(_routing.LOG, "WARNING") as logs:
+            with self.assertLogs("spacegrid", "WARNING") as logs:
                 while not logs.output:
                     self.assertEqual(await grid.entity("a/b/c").query("get"), "main")
             self.assertIn("different grids", logs.output[0])

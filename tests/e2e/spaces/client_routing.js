@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import process from "node:process";
 import { WebSocketServer } from "ws";
 import { Spacegrid } from "./node.js";
 import { slotOfCall } from "./routing.js";
