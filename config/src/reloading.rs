@@ -81,13 +81,17 @@ impl<T: 'static> Reloading<T> {
     }
 }
 
-fn read_trimmed(path: &Path) -> std::io::Result<String> {
+/// The text of a file, without a byte order mark and surrounding whitespace.
+///
+/// # Errors
+/// If the file is unreadable.
+pub fn read_trimmed(path: &Path) -> std::io::Result<String> {
     let text = std::fs::read_to_string(path)?;
     Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
 }
 
 impl Reloading<String> {
-    /// The text of one file, without a byte order mark and surrounding whitespace.
+    /// The text of one file, as [`read_trimmed`] returns it.
     ///
     /// # Errors
     /// If the file is unreadable or empty.

@@ -265,10 +265,11 @@ async fn refuse_foreign_database(
     let Some(owner) = data_pump::database::owner(url).await else {
         return Ok(());
     };
-    let directory = cli_shared::output::shell_word(context.data_dir.path());
+    let path = context.data_dir.path();
+    let (directory, argument) = (path.display(), cli_shared::output::shell_word(path));
     let text = format!(
         "there is no grid in {directory}, and the database belongs to grid {owner}. Is the disk with the data directory \
-         mounted? If it is lost, `grid --data-dir {directory} restore` rebuilds the grid from the database; a new grid \
+         mounted? If it is lost, `grid --data-dir {argument} restore` rebuilds the grid from the database; a new grid \
          needs another database"
     );
     Err(Failure::DataDirectory(text).into())

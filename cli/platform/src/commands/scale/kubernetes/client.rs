@@ -25,10 +25,8 @@ pub(super) struct Client {
 /// Reads one of a service account's files.
 pub(super) fn read_account(service_account: &Path, file: &str) -> anyhow::Result<String> {
     let path = service_account.join(file);
-    let text = std::fs::read_to_string(&path);
-    let text =
-        text.with_context(|| format!("{} cannot be read; see --service-account", path.display()))?;
-    Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
+    grid_config::read_trimmed(&path)
+        .with_context(|| format!("{} cannot be read; see --service-account", path.display()))
 }
 
 impl Client {
