@@ -253,7 +253,7 @@ fn path_advice() -> Option<String> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let found =
         std::env::split_paths(&path).find_map(|folder| folder.join("grid").canonicalize().ok());
-    let folder = cli_shared::output::shell_word(own.parent()?);
+    let folder = shell_word(own.parent()?);
     (found.as_ref() != Some(&own)).then(|| {
         format!("To get the commands `grid` and `grid load` in another terminal:\n  export PATH={folder}:\"$PATH\"\n")
     })
