@@ -7,6 +7,7 @@ import json
 import os
 import platform
 import re
+import subprocess
 import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager
@@ -94,7 +95,9 @@ def arguments() -> argparse.Namespace:
 def provenance(name: str, pairs: int) -> str:
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     machine = f"{len(os.sched_getaffinity(0))} cores of {model[1] if model else platform.machine()}"
-    return f"{'one run' if name == 'check' else f'{pairs} runs'} of each, on {machine}, {time.strftime('%Y-%m-%d')}."
+    build = subprocess.check_output([os.environ["GRID"], "--version"], text=True).strip()
+    runs = "one run" if name == "check" else f"{pairs} runs"
+    return f"{runs} of each, with `{build}`, on {machine}, {time.strftime('%Y-%m-%d')}."
 
 
 def main() -> None:
