@@ -100,7 +100,7 @@ def arguments() -> argparse.Namespace:
     if options.profile not in PROFILES:
         parser.error("the folder of GRID does not name its profile: add --profile")
     named, options.parts = options.parts, []
-    for name in named or PARTS:
+    for name in named or [name for name, part in PARTS.items() if part.runs_by_default]:
         if name not in PARTS:
             parser.error(f"{name} is not a part: choose from {', '.join(PARTS)}; or `run`, `page` or `smoke` alone")
         missing = " and ".join(one for one in PARTS[name].programs if not shutil.which(os.environ.get(one, "")))

@@ -19,7 +19,6 @@ from .goals import HEAP_PARTS, P50, P99, WORKER_PARTS, confirmation_text, is_cut
 from .parts import MANY_SALES, bounds
 from .peers_chart import ratio_bars
 from .sale import Sale
-from .stages import stages_table
 from .store import OURS, Results
 
 PAGE = Path("docs/reference/performance.md")
@@ -183,11 +182,6 @@ def units(part: Any) -> list[str]:
     return [rounds(part, part["settings"]["rounds"]), table(["", NAMES[OURS]], rows)]
 
 
-def stages(part: Any) -> list[str]:
-    sale = Sale(**part["settings"])
-    return [f"{scenario(sale)} {count(part['pairs'], 'run')} of {sale.seconds} s.", stages_table(part["runs"][OURS])]
-
-
 def peer_ratios(results: Results) -> dict[str, dict[str, float]]:
     groups = {}
     if "saturated" in results:
@@ -213,7 +207,6 @@ SECTIONS: dict[str, Callable[[Any], list[str]]] = {
     "moderate": lambda part: sales(part, "in one on-sale"),
     "floor": floor,
     "security": lambda part: sales(part, "with them"),
-    "stages": stages,
     "saturated": saturated,
     "same-sale": same_sale,
     "spaces": spaces,

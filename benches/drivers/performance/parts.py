@@ -273,6 +273,7 @@ class Part:
     measure: Callable[[Namespace], object]
     # The variables that must name a program, besides GRID.
     programs: tuple[str, ...] = ()
+    runs_by_default: bool = True
 
 
 PARTS = {
@@ -286,7 +287,8 @@ PARTS = {
     "security": Part("tokens and TLS against neither, on open connections", security),
     "workers": Part("two worker threads against one, on one saturated node", partial(workers, 0)),
     "workers-steady": Part("the same at an equal rate", partial(workers, STEADY_PER_S)),
-    "stages": Part("each serial stage's cost and ceiling; needs perf", stages),
+    # A `dist` build inlines the functions by which a stage is recognised.
+    "stages": Part("serial stages' costs; only if named, with perf and `release`", stages, runs_by_default=False),
     "crowd": Part("--buyers arrive within a minute, and buy an arena", crowd),
     "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, has_faults=True)),
     "crowd-no-room": Part("the same without a room", partial(crowd, has_faults=True, has_room=False)),
