@@ -48,7 +48,7 @@ def command_line() -> argparse.ArgumentParser:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
-    add("parts", nargs="*", metavar="PART", help="[all whose programs exist]")
+    add("parts", nargs="*", metavar="PART", help="[all whose programs exist, except `stages`]")
     add("--profile", choices=PROFILES, help="of GRID and RELEASED [the name of GRID's folder]")
     add("--results", type=Path, default=Path("target/performance"), metavar="DIR", help="[%(default)s]")
     add("--again", action="store_true", help="measure the parts again although they have results")

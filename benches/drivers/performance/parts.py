@@ -287,7 +287,7 @@ PARTS = {
     "security": Part("tokens and TLS against neither, on open connections", security),
     "workers": Part("two worker threads against one, on one saturated node", partial(workers, 0)),
     "workers-steady": Part("the same at an equal rate", partial(workers, STEADY_PER_S)),
-    # A `dist` build inlines the functions by which a stage is recognised.
+    # A `dist` build inlines `read_frames` and `write_frames`, by which the peer connections are recognised.
     "stages": Part("serial stages' costs; only if named, with perf and `release`", stages, runs_by_default=False),
     "crowd": Part("--buyers arrive within a minute, and buy an arena", crowd),
     "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, has_faults=True)),

@@ -34,6 +34,10 @@ SAMPLED = {
 }
 # The pump lags behind a saturated sale, so these come from its totals after the catch-up.
 TOTALLED = {"pump": ("partition", "pump_us"), "PostgreSQL": ("partition", "database_us")}
+METHOD = """\
+A stage's cost is that of the busiest node, with all its peers and partitions together. The costs of the pump and of
+PostgreSQL are those of the whole grid. All leave out waits for the disk and the network. Accepting is measured with a
+new connection for each buyer."""
 
 
 @contextmanager
@@ -91,4 +95,4 @@ def stages_table(runs: list[dict[str, float]]) -> str:
         [stage, owner, cell(run[stage] for run in runs), ceiling(stage)]
         for stage, (owner, _) in (SAMPLED | TOTALLED).items()
     ]
-    return table(["stage", "serial for each", "µs", "ceiling, requests/s"], rows)
+    return table(["stage", "serial for each", "µs", "ceiling, requests/s"], rows) + f"\n\n{METHOD}"
