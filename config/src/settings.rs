@@ -175,7 +175,7 @@ pub struct NodeSettings {
     pub proposal_queue_bytes_max: usize,
     /// While commands keep waiting longer than this for a partition's leader, new work gets `overloaded`. Default 100 ms.
     pub queue_delay_target_ms: u64,
-    /// Memory for recent changes of a partition, in bytes of their log entries. Default 16 MiB.
+    /// Memory for recent changes of a partition, in bytes. Default 16 MiB.
     pub feed_bytes_max: usize,
     /// The certificate of the grid's CA in PEM, or several during a rotation. With this and the node's certificate and key, nodes
     /// connect by mutual TLS. The files are reloaded when they change. Default none.
