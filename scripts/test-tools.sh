@@ -70,7 +70,7 @@ want_websockets() {
         "$python" -m pip install --quiet --target target/python "websockets==$websockets_version"
 }
 
-# With these, scripts/install-clients needs no registry.
+# These build and install the Python client without PyPI.
 want_python_wheels() {
     local python="${TEST_PYTHON:-python3}"
     "$python" -m pip --version >/dev/null 2>&1 || want_package python3-pip
