@@ -18,7 +18,7 @@ async fn capture_live_room(grid: &Grid, browser: &Browser) {
 
 async fn capture_console(grid: &Grid, browser: &Browser) {
     let url = format!("{}/console", grid.gateway(0));
-    let mut page = browser.page(&url, (1_280, 1_110)).await;
+    let mut page = browser.page(&url, (1_280, 1_155)).await;
     page.until("location.pathname === '/console' && document.readyState === 'complete'")
         .await;
     // After a key press, the browser would draw focus rings.
