@@ -24,6 +24,7 @@ use crate::support::wait_for;
 pub(crate) const ACCESS_KEY: &str = "AKIAGRID";
 pub(crate) const SECOND_ACCESS_KEY: &str = "AKIASECOND";
 pub(crate) const SECRET_KEY: &str = "secret-of-the-store";
+const REGION: &str = "us-east-1";
 /// Each has an HTTP port and a gRPC port.
 const SERVERS: [&str; 4] = ["master", "volume", "filer", "s3"];
 const OPTIONS: &str = "server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none -s3 -s3.port.iceberg=0 \
@@ -51,6 +52,27 @@ pub(crate) struct S3Server {
     pub(crate) faults: Arc<Faults>,
 }
 
+/// Signs the URL of an upload again, for a request whose only signed header is `Host`.
+fn signed_without_checksum(url: &str) -> String {
+    let url: reqwest::Url = url.parse().expect("a URL");
+    let mut query: Vec<(String, String)> = url.query_pairs().into_owned().collect();
+    query.retain(|(name, _)| !name.starts_with("X-Amz-"));
+    let query = query.iter();
+    let signed = rusty_s3::signing::sign(
+        &jiff::Timestamp::now(),
+        rusty_s3::Method::Put,
+        url,
+        ACCESS_KEY,
+        SECRET_KEY,
+        None,
+        REGION,
+        SIGNATURE_LIFE.as_secs(),
+        query.map(|(name, value)| (name.as_str(), value.as_str())),
+        std::iter::empty(),
+    );
+    signed.into()
+}
+
 async fn forward(
     State((port, faults)): State<(u16, Arc<Faults>)>,
     request: Request,
@@ -63,7 +85,11 @@ async fn forward(
     if head.method == Method::PUT && !head.headers.contains_key("content-md5") {
         return (StatusCode::BAD_REQUEST, HeaderMap::new(), Bytes::new());
     }
-    let url = format!("http://127.0.0.1:{port}{}", head.uri);
+    let mut url = format!("http://127.0.0.1:{port}{}", head.uri);
+    // As Amazon does. SeaweedFS accepts an unsigned checksum.
+    if head.method == Method::PUT && !url.contains("X-Amz-SignedHeaders=content-md5") {
+        return (StatusCode::FORBIDDEN, HeaderMap::new(), Bytes::new());
+    }
     if url.contains(ACCESS_KEY) && faults.rejects_first_key.load(Ordering::SeqCst) {
         return (StatusCode::FORBIDDEN, HeaderMap::new(), Bytes::new());
     }
@@ -74,6 +100,8 @@ async fn forward(
         body.truncate(body.len() - 1);
         head.headers.remove(header::CONTENT_LENGTH);
         head.headers.remove("content-md5");
+        head.headers.remove(header::HOST);
+        url = signed_without_checksum(&url);
     }
     // The signature covers the header `Host`, which is passed on.
     let request = http_client::plain()
@@ -112,7 +140,7 @@ impl S3Server {
                 .spawn()
                 .expect("weed starts"),
             ports,
-            bucket: Bucket::new(url, UrlStyle::Path, "backups", "us-east-1").expect("a bucket"),
+            bucket: Bucket::new(url, UrlStyle::Path, "backups", REGION).expect("a bucket"),
             credentials: Credentials::new(ACCESS_KEY, SECRET_KEY),
             proxy: None,
             address: free_address(),

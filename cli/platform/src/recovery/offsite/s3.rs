@@ -106,6 +106,10 @@ impl S3 {
             "" => self.bucket.base_url().clone(),
             key => self.bucket.object_url(&format!("{}{key}", self.prefix)),
         };
+        // Object Lock demands a checksum, and S3 services differ in which newer ones they accept.
+        let digest = (call.method == Method::Put).then(|| STANDARD.encode(Md5::digest(&call.body)));
+        // Amazon rejects a checksum that the signature does not cover.
+        let checksum = digest.as_deref().map(|digest| ("content-md5", digest));
         let url = rusty_s3::signing::sign(
             &jiff::Timestamp::now(),
             call.method,
@@ -116,7 +120,7 @@ impl S3 {
             self.bucket.region(),
             SIGNATURE_LIFE_S,
             call.query.iter().map(|(name, value)| (*name, *value)),
-            std::iter::empty(),
+            checksum.into_iter(),
         );
         let mut request = Request::builder()
             .method(call.method.to_str())
@@ -124,9 +128,8 @@ impl S3 {
         if let Some(range) = &call.range {
             request = request.header(header::RANGE, range);
         }
-        if call.method == Method::Put {
-            // Object Lock demands a checksum, and S3 services differ in which newer ones they accept.
-            request = request.header("content-md5", STANDARD.encode(Md5::digest(&call.body)));
+        if let Some((name, digest)) = checksum {
+            request = request.header(name, digest);
         }
         // Some services want the length of an empty body too.
         if call.method == Method::Post {
