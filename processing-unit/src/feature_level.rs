@@ -29,6 +29,8 @@ pub const LEVEL_RECOVERY: u16 = 32;
 pub const LEVEL_LEASES: u16 = 33;
 /// Units' indexes follow migrations, limits throttle the offender, operators end requests, and handlers get claims.
 pub const LEVEL_UNIT_CHANGES: u16 = 34;
+/// A refund or payout that was repeated between two restores is set off too.
+pub const LEVEL_REPEATED_RESTORES: u16 = 35;
 
 /// The newest level of a grid without applications. Released grids of that kind are at level 30.
-pub const LEVEL_NEWEST: u16 = LEVEL_UNIT_CHANGES;
+pub const LEVEL_NEWEST: u16 = LEVEL_REPEATED_RESTORES;

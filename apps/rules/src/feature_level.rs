@@ -5,7 +5,7 @@
 use processing_unit::feature_level as platform;
 pub use processing_unit::feature_level::{
     LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_OPERATORS,
-    LEVEL_PLACEMENT_POLICY, LEVEL_RECOVERY, LEVEL_SPACES, LEVEL_UNITS,
+    LEVEL_PLACEMENT_POLICY, LEVEL_RECOVERY, LEVEL_REPEATED_RESTORES, LEVEL_SPACES, LEVEL_UNITS,
 };
 
 /// Waiting rooms: holding seats of an event that has one needs a pass.

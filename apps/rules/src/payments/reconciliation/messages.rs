@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use grid_core::Restore;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::domain::message::{self, rejections};
-use crate::feature_level::LEVEL_RECOVERY;
+use crate::feature_level::{LEVEL_RECOVERY, LEVEL_REPEATED_RESTORES};
 use crate::ids::UserId;
 use crate::moment::Moment;
 use crate::money::{AMOUNT_MINOR_MAX, Money};
@@ -88,6 +89,26 @@ impl ProviderRecord {
             return Ok(());
         };
         Err(Rejection::Invalid(rule.to_owned()))
+    }
+
+    /// Whether a refund or payout that was ordered at this time may repeat the record, which the state lacks.
+    ///
+    /// It may if it was ordered after a restore that lost the record. The state names only the latest restore, but any grid that
+    /// ordered money after the record, and yet lacks it, had lost it. The provider recognises an older job by its ID.
+    pub(crate) fn may_be_repeated_at(
+        &self,
+        ordered_at: Moment,
+        restore: Restore,
+        level: u16,
+    ) -> bool {
+        // Only a restored grid that was never released orders money after `state_at`. Otherwise the record may just look older,
+        // by the provider's clock.
+        let margin_ms = match ordered_at.0 > restore.state_at {
+            true => 0,
+            false => PERIOD_MARGIN_MS,
+        };
+        ordered_at.0 >= restore.restored_at
+            || (level >= LEVEL_REPEATED_RESTORES && ordered_at.0 > self.at.0 + margin_ms)
     }
 
     /// Whether the record has this amount. Providers round up to two decimals.

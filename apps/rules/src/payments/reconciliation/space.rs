@@ -261,13 +261,15 @@ impl ReconciliationSpace {
             .iter()
             .filter_map(|item| item.set_off.get(&id))
             .sum::<i64>();
-        // The provider recognises an older job by its ID.
-        let may_be_repeat = outgoing.ordered_at.0 >= restore.restored_at;
+        let level = context.feature_level();
+        let may_be_repeated = |item: &Item| {
+            is_open_outflow(item)
+                && item
+                    .record
+                    .may_be_repeated_at(outgoing.ordered_at, restore, level)
+        };
         let mut held_by = None;
-        for mut item in items
-            .into_iter()
-            .filter(|item| may_be_repeat && is_open_outflow(item))
-        {
+        for mut item in items.into_iter().filter(may_be_repeated) {
             let is_same_source = outgoing
                 .reference
                 .as_ref()

@@ -78,12 +78,15 @@ impl OrderSpace {
     }
 }
 
-/// Sets a lost refund off against those that were ordered since the restore, whose jobs still wait, and books the rest for later
+/// Sets a lost refund off against those that were ordered since it was lost, whose jobs still wait, and books the rest for later
 /// ones. `None` if the buyer may have got that rest a second time, as into their wallet.
 fn with_lost_refund(context: Context, mut order: Order, record: &ProviderRecord) -> Option<Order> {
-    let (restored_at, refund_id) = (context.restore()?.restored_at, record.refund_id?);
-    let is_new =
-        |refund: &Refund| refund.since.0 >= restored_at && refund.payment_reference.is_none();
+    let (restore, refund_id) = (context.restore()?, record.refund_id?);
+    let level = context.feature_level();
+    let is_new = |refund: &Refund| {
+        record.may_be_repeated_at(refund.since, restore, level)
+            && refund.payment_reference.is_none()
+    };
     let (mut rest, mut claimed) = (record.money?.minor, 0);
     for refund in &mut order.refunds {
         let is_unsent = refund.detail.is_none() || refund.is_held;

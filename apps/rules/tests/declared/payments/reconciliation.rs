@@ -1,31 +1,38 @@
 //! After a restore, lost money is booked once, whether customers repeat their business before or after the listing.
 
 use crate::declared::accounts::logins::wait;
-use app_rules::Moment;
 use app_rules::domains::{self, Task, decode_task};
 use app_rules::payments::payment::{self, TaskResult};
 use app_rules::payments::reconciliation::{
     Command, Done, ItemState, Outgoing, ProviderRecord, RecordKind, Resolution,
 };
 use app_rules::payments::wallet::{self, Withdraw};
-use app_rules::ticketing::order::ReturnTickets;
-use grid_core::{Restore, Timestamp};
+use app_rules::ticketing::order::{Order, ReturnTickets};
+use app_rules::{LEVEL_REPEATED_RESTORES, Moment};
+use grid_core::relay::outbox::JobUpdate;
+use grid_core::{Delivery, Restore, Timestamp};
 use uuid::Uuid;
 
 use crate::declared::test_grid::{TestGrid, money, restored, user};
 use crate::declared::ticketing::orders::{
-    EVENT, PRICE, buy, check_out, current_order, grid_with_seats, hold, host,
+    EVENT, PRICE, buy, check_out, current_order, grid_with_seats, grid_with_seats_at_level, hold,
+    host,
 };
 
 const LOST_ID: Uuid = Uuid::from_u128(77);
 
 pub(crate) fn restore(grid: &mut TestGrid, after_ms: u64) {
+    restore_as(grid, 2, after_ms);
+}
+
+/// Creates the grid `id` from the grid `id - 1`.
+fn restore_as(grid: &mut TestGrid, id: u128, after_ms: u64) {
     let state_at = Timestamp::from_millis(grid.now);
     grid.now += after_ms;
     for state in &mut grid.partitions {
         state.mark_restored(Restore::new(
-            Uuid::from_u128(2),
-            Uuid::from_u128(1),
+            Uuid::from_u128(id),
+            Uuid::from_u128(id - 1),
             state_at,
             state_at + after_ms,
             false,
@@ -44,8 +51,19 @@ fn submit(grid: &mut TestGrid, command: Command) -> Done {
 pub(crate) fn book(
     grid: &mut TestGrid,
     kind: RecordKind,
+    payment: (Uuid, Uuid),
+    minor: i64,
+) -> Done {
+    let now_ms = grid.now;
+    book_sent_at(grid, kind, payment, minor, now_ms)
+}
+
+fn book_sent_at(
+    grid: &mut TestGrid,
+    kind: RecordKind,
     (entity, payment_id): (Uuid, Uuid),
     minor: i64,
+    at_ms: u64,
 ) -> Done {
     let is_webhook = kind == RecordKind::Webhook;
     let record = ProviderRecord {
@@ -55,7 +73,7 @@ pub(crate) fn book(
         reference: if is_webhook { "" } else { "p-1" }.to_owned(),
         refund_id: (kind == RecordKind::Refund).then_some(LOST_ID),
         money: (!is_webhook).then(|| money(minor)),
-        at: Moment::from_millis(grid.now),
+        at: Moment::from_millis(at_ms),
     };
     let command = Command::Book(Box::new(record), Resolution::Retry);
     submit(grid, command.clone());
@@ -123,6 +141,60 @@ fn a_lost_refund_is_set_off_whenever_the_returns_are_repeated() {
             );
         }
     }
+}
+
+fn return_first_ticket(grid: &mut TestGrid, order: &Order) {
+    let command = ReturnTickets {
+        event_id: EVENT,
+        order_id: order.order_id,
+        tickets: Some(vec![order.tickets[0].ticket_id]),
+        to_wallet: false,
+    };
+    grid.submit(host(), command.into()).expect("returned");
+}
+
+#[test]
+fn money_that_was_repeated_between_two_restores_is_set_off() {
+    for (level, is_released, outage_ms, owed_again) in [
+        (LEVEL_REPEATED_RESTORES, false, 1_000, 0),
+        (LEVEL_REPEATED_RESTORES, true, 120_000, 0),
+        (LEVEL_REPEATED_RESTORES - 1, false, 1_000, PRICE + 60),
+    ] {
+        let mut grid = grid_with_seats_at_level(level, 2);
+        let order = buy(&mut grid, user(1), &[1, 2]);
+        grid.pay_in(user(2), 100);
+        let lost_at_ms = grid.now + 500;
+        restore(&mut grid, outage_ms);
+        if is_released {
+            for partition in grid.layout.iter() {
+                let run_by = Delivery::Errand(JobUpdate::RunBy { grid: 2 });
+                grid.apply(partition, None, vec![run_by]);
+            }
+        }
+        return_first_ticket(&mut grid, &order);
+        let withdraw = wallet::Command::Withdraw(Withdraw { money: money(60) });
+        grid.wallet(user(2), withdraw).expect("covered");
+        restore_as(&mut grid, 3, 1_000);
+        for (kind, payment, minor) in [
+            (RecordKind::Refund, (EVENT.0, order.order_id.0), PRICE),
+            (RecordKind::Payout, (user(2).0, LOST_ID), 60),
+        ] {
+            book_sent_at(&mut grid, kind, payment, minor, lost_at_ms);
+        }
+        assert_eq!(owed(&mut grid), Some(owed_again), "{level} {is_released}");
+        grid.check();
+    }
+}
+
+#[test]
+fn a_refund_from_before_the_backup_repeats_no_record_of_a_provider_whose_clock_is_behind() {
+    let mut grid = grid_with_seats(2);
+    let order = buy(&mut grid, user(1), &[1, 2]);
+    return_first_ticket(&mut grid, &order);
+    let (payment, at_ms) = ((EVENT.0, order.order_id.0), grid.now - 900);
+    restore(&mut grid, 1_000);
+    book_sent_at(&mut grid, RecordKind::Refund, payment, PRICE, at_ms);
+    assert_eq!(owed(&mut grid), Some(PRICE));
 }
 
 #[test]
