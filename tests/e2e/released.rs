@@ -10,10 +10,12 @@
 //! * `expires.json`, optional: ids and other words, each with the time from which data that contains it may have changed;
 //! * `secrets.json`, optional: the inputs of [`secrets_still_work`];
 //! * `operators.json`, optional: operators' tokens, each with fields of its response to `GET /admin/v1/operator`;
-//! * `calls.json`, optional: commands about the stored data, each with `user`, `path`, `body` and fields of its `response`.
+//! * `calls.json`, optional: commands about the stored data, each with `user`, `path`, `body` and fields of its `response`;
+//! * `rooms.json`, optional: events with a paused waiting room, each with a user who waits in it;
+//! * `start.json`, optional: the time at which the grid's clock starts, if the data is newer than [`DEFAULT_START`].
 //!
 //! To add a release: `tar -cS data tables *.json | zstd -19 --long=27 > BUILD.tar.zst`. Then add its new commands to
-//! [`commands`], and move [`TEST_START`] past the time of its data.
+//! [`commands`].
 
 mod clients;
 mod commands;
@@ -25,6 +27,7 @@ use std::process::{Command, Stdio};
 
 use app_rules::{LEVEL_SPACES, LEVEL_UNITS};
 use jiff::{SignedDuration, Timestamp};
+use processing_unit::feature_level::LEVEL_LEASES;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -32,7 +35,7 @@ use test_support::modules::{COUNTER, COUNTER_2};
 
 use self::clients::{
     clients_keep_working, operators_keep_their_rights, secrets_still_work,
-    stored_calls_get_their_responses,
+    stored_calls_get_their_responses, waiting_buyers_get_their_turn,
 };
 use crate::cluster::clocks::FaultyClocks;
 use crate::free_ports::free_ports;
@@ -41,8 +44,8 @@ use crate::units::try_deploy;
 
 /// The user who made the stored responses, unless their path names another.
 const MANAGER: &str = "8723c113-5ec9-5a7c-995e-f70a06f50c8e";
-/// The time at which each grid's clock starts, 2027-01-02T08:00Z. With the real clock, ever more data would expire unchecked.
-const TEST_START: Timestamp = Timestamp::constant(1_798_876_800, 0);
+/// 2027-01-02T08:00Z.
+const DEFAULT_START: Timestamp = Timestamp::constant(1_798_876_800, 0);
 /// Data that expires within this time is not compared, since it could expire during the test.
 const TEST_TIME_MAX: SignedDuration = SignedDuration::from_hours(1);
 
@@ -50,7 +53,7 @@ const TEST_TIME_MAX: SignedDuration = SignedDuration::from_hours(1);
 /// sandbox to complete.
 const OLDEST: &str = "7b45f69.tar.zst";
 
-/// Creates a space with owners' rights, which no release has. No release has a space of this name either.
+/// Creates a space with owners' rights, which came with [`LEVEL_LEASES`]. No release has a space of this name.
 const CREATE_SPACE: [&str; 5] = ["space", "create", "notes", "--owner", "read"];
 
 const RECORD_KEY: [&str; 3] = ["kind", "entity", "part"];
@@ -70,6 +73,8 @@ fn releases() -> Vec<PathBuf> {
 /// An unpacked release.
 struct Release {
     folder: TempDir,
+    /// The time at which the grid's clock starts. With the real clock, ever more data would expire unchecked.
+    start: Timestamp,
     /// Data that contains one of these words is not compared: it has expired since the release, or it was archived to the
     /// database, which this test does not have.
     skipped: Vec<String>,
@@ -91,14 +96,20 @@ impl Release {
         drop(pipe);
         assert!(tar.wait().expect("our child").success());
 
-        let skipped = Vec::new();
-        let mut release = Self { folder, skipped };
+        let mut release = Self {
+            folder,
+            start: DEFAULT_START,
+            skipped: Vec::new(),
+        };
+        if let Some(start) = release.document("start.json") {
+            release.start = start;
+        }
         let records = release.table("records").into_iter();
         let archived = records.filter(|row| row["kind"] == "archived");
         // A pack's ID shares these characters with the ID of its event, auction, sale or desk.
         let archived = archived.map(|row| row["entity"][9..28].to_owned());
         let expires: BTreeMap<String, Timestamp> = release.document("expires.json");
-        let test_end = TEST_START + TEST_TIME_MAX;
+        let test_end = release.start + TEST_TIME_MAX;
         let expired = expires.into_iter().filter(|(_, at)| *at < test_end);
         release.skipped = expired.map(|(word, _)| word).chain(archived).collect();
         release
@@ -391,6 +402,9 @@ async fn commands_keep_working(grid: &Grid, level: u16) -> Vec<String> {
 
 /// Each refusal names the step that ends it.
 async fn newer_features_are_refused(grid: &Grid, level: u16) {
+    if level >= LEVEL_LEASES {
+        return;
+    }
     // Spaces, operators and large units came with the same release.
     let mut refusals = if level < LEVEL_SPACES {
         let (manager, entry) = (
@@ -447,7 +461,7 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
         move_to_free_ports(&data_dir);
         let mut arguments = vec!["--no-database"];
         arguments.extend(path.ends_with(OLDEST).then_some("--demo"));
-        clocks.set(1, TEST_START.as_second() - Timestamp::now().as_second());
+        clocks.set(1, release.start.as_second() - Timestamp::now().as_second());
         let mut grid = Grid::up_without_defaults(&data_dir, &arguments, &settings);
         grid.command_env = clock_env.to_vec();
         check_all_data(&grid, &release).await;
@@ -468,6 +482,7 @@ async fn the_data_of_every_release_opens_complete_and_stays_usable() {
         secrets_still_work(&grid, &release).await;
         operators_keep_their_rights(&grid, &release).await;
         stored_calls_get_their_responses(&grid, &release).await;
+        waiting_buyers_get_their_turn(&grid, &release).await;
         // A deployment adds a record, so it follows the comparison.
         wait_for("units can be deployed", async || {
             (try_deploy(&grid, COUNTER, &[]).code == 0).then_some(())

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{Release, Row, has_all};
-use crate::support::{Client, Grid, person, text};
+use crate::support::{Client, Grid, person, text, wait_for};
 
 /// Uses stored data that no response shows: a password, a bidder's secret maximum and a price code. One set of inputs is
 /// stored in snapshots, the other in the log.
@@ -43,6 +43,24 @@ pub(super) async fn stored_calls_get_their_responses(grid: &Grid, release: &Rele
         let (path, body) = (text(&call["path"]), call["body"].clone());
         let (_, response) = grid.call(0, Method::POST, path, user, body).await;
         assert!(has_all(&response, &call["response"]), "{call}: {response}");
+    }
+}
+
+/// A place from before the upgrade leads to a pass, and that to seats.
+pub(super) async fn waiting_buyers_get_their_turn(grid: &Grid, release: &Release) {
+    let rooms: BTreeMap<String, Uuid> = release.document("rooms.json");
+    for (event, user) in rooms {
+        grid.run(&["waitingroom", "resume", &event]).done();
+        let pass = wait_for("the waiting buyer is admitted", async || {
+            let place = grid.get(&format!("/v1/events/{event}/queue"), user).await;
+            place.get("pass").cloned()
+        })
+        .await;
+        let request = json!({"quantity": 2, "pass": pass});
+        let held = grid
+            .post(&format!("/v1/events/{event}/holds"), user, request)
+            .await;
+        assert_eq!(held["seats"].as_array().map(Vec::len), Some(2), "{held}");
     }
 }
 

@@ -42,7 +42,7 @@ const FILES: [(&str, &str); 9] = [
 
 /// The commands by the feature level of the first release that had them. `-> FIELD` stores a field of the output, which later
 /// lines use as `{FIELD}`.
-const COMMANDS: [(u16, &str); 5] = [
+const COMMANDS: [(u16, &str); 6] = [
     (
         4,
         "status
@@ -117,6 +117,18 @@ const COMMANDS: [(u16, &str); 5] = [
          operator add cleo --read-only
          operator list
          operator revoke cleo",
+    ),
+    (
+        34,
+        "space create baskets --owner read,write --history none
+         space create scratch --no-sql
+         space alter baskets --owner read,write,take --history 7d
+         space put baskets a 1 --delay 1h
+         space import baskets {folder}/guests.csv --key id --decimal point --totals skip
+         unit deploy {folder}/counter.wasm --dry-run
+         unit requests vault
+         reconcile list --all
+         person erase {user} --yes",
     ),
 ];
 

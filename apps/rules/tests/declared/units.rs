@@ -233,11 +233,9 @@ fn the_stored_log_gives_the_pinned_fuel_and_hashes() {
     );
 }
 
-/// The log is that of a running grid, which deployed and upgraded modules of both interfaces beside the applications. The hash is
-/// from that grid's own snapshot. An empty entry stands for one of Raft's.
-#[test]
-fn the_log_of_release_d99df7a_gives_that_releases_hash() {
-    let stored = zstd::decode_all(&include_bytes!("d99df7a.log.zst")[..]).expect("compressed");
+/// Replays the log of a running grid, in which an empty entry stands for one of Raft's.
+fn hash_after(compressed_log: &[u8]) -> String {
+    let stored = zstd::decode_all(compressed_log).expect("compressed");
     let log: Vec<Vec<u8>> = codec::decode(&stored).expect("a log");
     let mut state = PartitionState::<Unit>::new(PARTITION);
     for (index, entry) in (0..).zip(&log) {
@@ -248,9 +246,24 @@ fn the_log_of_release_d99df7a_gives_that_releases_hash() {
         }
     }
     state.check_invariants().expect("all hold");
+    state.hash().to_string()
+}
+
+/// That grid deployed and upgraded modules of both interfaces beside the applications. The hash is from its own snapshot.
+#[test]
+fn the_log_of_release_d99df7a_gives_that_releases_hash() {
     assert_eq!(
-        state.hash().to_string(),
+        hash_after(include_bytes!("d99df7a.log.zst")),
         "59d72676f244f3217b886eebc4a49b0efca86e7a86e62ccdbb7021b1b352cf83"
+    );
+}
+
+/// Release 1.0.0. That grid also had waiting rooms in every phase, a checkout queue and leases. The hash is from its own log archive.
+#[test]
+fn the_log_of_release_0fade53_gives_that_releases_hash() {
+    assert_eq!(
+        hash_after(include_bytes!("0fade53.log.zst")),
+        "86a8a4557affa7e10fc2d198bead795c1443ddcf5988304a4596d6c019da7fd8"
     );
 }
 
