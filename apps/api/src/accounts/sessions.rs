@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use app_api_core::roles::{BIDDER, CASHIER, STEWARD};
+use app_api_core::roles::{BIDDER, BUYER, CASHIER, STEWARD};
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::accounts::person::{Account, AccountCommand, Rejection, StaffRole};
 use app_rules::{LEVEL_ACCOUNTS, Moment, UserId};
@@ -75,10 +75,13 @@ pub(super) fn tokens(
     (account, key): (&Account, RefreshToken),
     (user, not_before_s): (UserId, u64),
 ) -> Result<SessionTokens, Failure> {
-    let given = account.roles.iter().filter(|_| user == key.user);
-    let given = given.copied().map(token_role);
-    let roles = [BIDDER].into_iter().chain(given);
-    let roles = roles.map(|role| role.name.to_owned()).collect();
+    let given = account.roles.iter().copied().map(token_role);
+    let roles = match user == key.user {
+        true => [BIDDER].into_iter().chain(given).collect(),
+        // The rules tell hosts, sellers and marked bidders by their user ID, so a merged ID must not bid.
+        false => vec![BUYER],
+    };
+    let roles = roles.iter().map(|role| role.name.to_owned()).collect();
     let rights = (roles, account.is_verified(key.session_id));
     let issued_at_s = shared.identity.next_issue_time_s(user).max(not_before_s);
     let (owner, session, secret) = (

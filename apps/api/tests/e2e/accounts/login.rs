@@ -382,6 +382,59 @@ async fn guests_join_the_account_of_their_confirmed_address(services: &MockServi
 }
 
 #[tokio::test]
+async fn an_account_reaches_the_purchases_of_a_merged_id_but_cannot_bid_under_it() {
+    let provider = Provider::start(&[RSA]).await;
+    let with_both = |identity: &mut grid_config::IdentitySettings| {
+        (identity.guests_may_buy, identity.accounts) = (true, Some(true));
+    };
+    let grid = provider.grid(with_both).await;
+    let services = MockServices::start(&grid, &[]).await;
+    let (_, guest) = grid
+        .call(reqwest::Method::POST, "/v1/guests", None, &[], None)
+        .await;
+    let mail = "hal@example.com";
+    services
+        .call_ok(Auth::Login(&guest), "set_person", json!({"mail": mail}))
+        .await;
+    let code = json!({"code": code_in(&services.mail(mail, "").await)});
+    services
+        .call_ok(Auth::Login(&guest), "confirm_mail", code)
+        .await;
+    let account = services.log_in(mail).await;
+    let merged_id = user_of(&text(&guest["access_token"]));
+    let renewal = json!({"refresh_token": account["refresh_token"], "user": merged_id});
+    let merged = services
+        .call_ok(Auth::Anonymous, "renew_login", renewal)
+        .await;
+    for name in [
+        "own_tickets",
+        "own_bids",
+        "orders",
+        "wallets",
+        "gifts",
+        "person",
+        "my_sales",
+    ] {
+        services
+            .call_ok(Auth::Login(&merged), name, json!({}))
+            .await;
+    }
+
+    let auction_bids = format!("/v1/auctions/{}/bids", person(1));
+    for path in [&auction_bids, "/v1/saleroom/register", "/v1/saleroom/bid"] {
+        for (login, is_forbidden) in [(&account, false), (&merged, true)] {
+            let request = grid.http.post(grid.url(path)).json(&json!({}));
+            let response = request
+                .bearer_auth(text(&login["access_token"]))
+                .send()
+                .await;
+            let status = response.expect("a response").status();
+            assert_eq!(status == 403, is_forbidden, "{path}: {status}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_guests_token_and_links_end_with_the_account_and_a_forwarded_link_takes_nothing() {
     let provider = Provider::start(&[RSA]).await;
     let with_both = |identity: &mut grid_config::IdentitySettings| {
