@@ -398,13 +398,26 @@ class RenewingLease {
   async release(options) {
     this._finish();
     try {
-      await (this._isEmptyLock && !options?.delayMs ? this._space.ack(this._entry) : this._space.release(this._entry, options));
+      await (this._isEmptyLock && !options?.delayMs ? this._unlock() : this._space.release(this._entry, options));
     } catch (error) {
       if (/** @type {SpacegridError} */ (error).code === "bad_request") {
         // Without any delay, a worker would repeat the mistake in a tight loop. If this fails too, the lease lapses.
         await this._space.release(this._entry, { delayMs: Math.min(this._retryDelayMs, this._leaseMs) }).catch(() => {});
       }
       throw error;
+    }
+  }
+
+  /** Deletes a lock that was taken without a value, unless it has been written since. */
+  async _unlock() {
+    const { key, token } = this;
+    try {
+      await this._space.batch([{ op: "check", key, ifVersion: token }, { op: "ack", key, version: token }]);
+    } catch (error) {
+      if (/** @type {SpacegridError} */ (error).code !== "version_conflict") {
+        throw error;
+      }
+      await this._space.release(this._entry);
     }
   }
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Generic, Self, TypeVar
 
 from ._connection import LOG
 from ._entries import Batch, Entry
-from ._errors import BadRequest, Closed, Error, LeaseLost
+from ._errors import BadRequest, Closed, Error, LeaseLost, VersionConflict
 from ._wire import Duration, seconds
 
 if TYPE_CHECKING:
@@ -86,10 +86,13 @@ class Lease(Generic[T]):
 
     async def release(self, *, delay: Duration = 0) -> None:
         """Returns the entry now. It can be taken again after `delay`, or if that is rejected, as a failed job can."""
-        if not seconds(delay) and self._is_empty_lock:
-            await self.ack()
-            return
+        is_deletable = not seconds(delay) and self._is_empty_lock
         self._finish()
+        if is_deletable:
+            # An entry that has been written since the take stays.
+            with contextlib.suppress(VersionConflict):
+                await self._space.batch(Batch().check(self.key, self.token).ack(self._entry))
+                return
         try:
             await self._space.release(self._entry, delay=delay)
         except (BadRequest, ValueError):

@@ -254,6 +254,16 @@ class Spaces(Relayed):
                 space.work(handle, stop=stop)
             self.assertIsNotNone(space.read("job"))
 
+    async def test_a_release_deletes_a_lock_unless_its_holder_wrote_a_value(self) -> None:
+        space = self.create("cache")
+        async with space.lock("price") as lock:
+            await space.write("price", 450, if_version=lock.token)
+        taken = await space.take(key="price")
+        self.assertEqual(taken and taken.value, 450)
+        async with space.lock("price"):
+            pass
+        self.assertIsNone(await space.read("price"))
+
     async def test_a_release_with_a_rejected_delay_ends_the_lease(self) -> None:
         space = self.create("brief", "--ttl=1h")
         await space.write("job", {})

@@ -146,7 +146,7 @@ impl<T> Lease<T> {
     pub async fn release_after(&self, delay: Duration) -> Result<(), Error> {
         self.finish()?;
         if self.is_empty_lock.load(Ordering::Relaxed) && delay.is_zero() {
-            return self.space.ack(&self.entry).await;
+            return self.space.unlock(&self.entry).await;
         }
         let result = self.space.release_after(&self.entry, delay).await;
         if result.as_ref().err().and_then(Error::code) == Some("bad_request") {
@@ -251,7 +251,7 @@ impl Renewer {
             // The holder may still be at work until it drops the lease. If the release fails, the lease lapses.
             state.closed().await;
             let _ = match self.is_empty_lock.load(Ordering::Relaxed) {
-                true => self.space.ack(&self.entry).await,
+                true => self.space.unlock(&self.entry).await,
                 false => self.space.release(&self.entry).await,
             };
         }
@@ -279,6 +279,17 @@ impl<T> Space<T> {
             if held.is_some() || started.elapsed() >= wait {
                 return Ok(held);
             }
+        }
+    }
+
+    /// Deletes a lock that was taken without a value, unless it has been written since.
+    async fn unlock(&self, lock: &Entry<T>) -> Result<(), Error> {
+        let deletion = Batch::new().check(&lock.key, lock.version).ack(lock);
+        match Box::pin(self.batch(&deletion)).await {
+            Err(error) if error.code() == Some("version_conflict") => {
+                Box::pin(self.release(lock)).await
+            }
+            result => result.map(drop),
         }
     }
 }

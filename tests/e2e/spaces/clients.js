@@ -94,6 +94,11 @@ await space.lock("lock", () => assert.rejects(space.lock("lock", () => {}, { wai
 const lost = space.lock("lock", (lock) => Promise.all([once(lock.signal, "abort"), space.delete("lock")]), { leaseMs: 2_000 });
 await assert.rejects(lost, { code: "lease_lost" });
 
+await space.lock("cache", (lock) => space.write("cache", 450, { ifVersion: lock.token }));
+assert.equal((await space.take({ key: "cache" })).value, 450);
+await space.lock("cache", () => {});
+assert.equal(await space.read("cache"), null);
+
 const numbers = [6.022e23, 1e20, 2 ** 80, 1e300, 10n ** 20n, 10n ** 40n, 3n ** 100n];
 await space.write("video", { numbers }, { delayMs: 1 });
 const stop = new AbortController();

@@ -135,6 +135,19 @@ async fn locks_and_workers(space: &Space) -> Result<(), Error> {
     let fifth = space.lock("lock", HOUR, TIMEOUT).await?.expect("released");
     fifth.release().await?;
 
+    for is_dropped in [false, true] {
+        let filler = space.lock("cache", HOUR, HOUR).await?.expect("free");
+        let fenced = Options::new().if_version(filler.entry().version);
+        space.write_with("cache", &json!(450), fenced).await?;
+        if !is_dropped {
+            filler.release().await?;
+        }
+        drop(filler);
+        let reader = space.lock("cache", HOUR, TIMEOUT).await?.expect("released");
+        assert_eq!(reader.entry().value, 450);
+        reader.ack().await?;
+    }
+
     space.write("video", &json!({})).await?;
     let mut copy = space.live_copy(&Filter::prefix("video")).await?;
     let take = Take::key("video");

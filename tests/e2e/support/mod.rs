@@ -96,10 +96,12 @@ pub(crate) fn is_on_path(program: &str) -> bool {
     std::env::split_paths(&folders).any(|folder| folder.join(program).is_file())
 }
 
-/// The version of the crates and clients, which is not the program's.
+/// The version of the three clients, which is not the program's.
 pub(crate) fn library_version() -> String {
-    let manifest: toml::Table = include_str!("../../../Cargo.toml").parse().expect("TOML");
-    let version = manifest["workspace"]["package"]["version"].as_str();
+    let manifest: toml::Table = include_str!("../../../client/Cargo.toml")
+        .parse()
+        .expect("TOML");
+    let version = manifest["package"]["version"].as_str();
     version.expect("a version").to_owned()
 }
 
