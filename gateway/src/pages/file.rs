@@ -137,6 +137,17 @@ impl File {
     }
 }
 
+/// Adds a header's name to a response's only `Vary` line. Some caches, such as nginx before 1.23, obey only the last of several.
+pub fn add_vary(headers: &mut HeaderMap, name: &'static str) {
+    let joined = headers.get(header::VARY).and_then(|earlier| {
+        HeaderValue::from_bytes(&[earlier.as_bytes(), b", ", name.as_bytes()].concat()).ok()
+    });
+    headers.insert(
+        header::VARY,
+        joined.unwrap_or_else(|| HeaderValue::from_static(name)),
+    );
+}
+
 /// Whether `If-None-Match` matches the tag, by the weak comparison that RFC 9110 requires.
 fn matches_etag(request: &HeaderMap, etag: &str) -> bool {
     let tags = request.get_all(header::IF_NONE_MATCH).iter();

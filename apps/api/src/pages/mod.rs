@@ -26,7 +26,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use gateway::connection::http::Problem;
-use gateway::pages::file::File;
+use gateway::pages::file::{File, add_vary};
 use gateway::pages::{
     PERMISSIONS_POLICY, content_security_policy, file_not_found, with_security_headers,
 };
@@ -150,7 +150,7 @@ impl Pages {
                 HeaderValue::from_static(VIDEO_PERMISSIONS),
             );
         }
-        headers.append(header::VARY, HeaderValue::from_static("accept-language"));
+        add_vary(headers, "accept-language");
         headers.extend(translations_preload(&site, main, request).map(|link| (header::LINK, link)));
         response
     }

@@ -309,7 +309,7 @@ async fn an_allowed_page_reads_responses_and_errors_within_its_units_quota() {
         );
         assert!(!headers.contains_key("access-control-allow-credentials"));
         if is_shared || path.starts_with("/web/") {
-            assert!(headers.get_all("vary").iter().any(|name| name == "origin"));
+            assert!(headers["vary"].as_bytes().ends_with(b"origin"));
         }
         if is_shared && method == Method::OPTIONS {
             assert_eq!(response.status(), StatusCode::NO_CONTENT);

@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 
 use crate::auth::Identity;
+use crate::pages::file::add_vary;
 
 const METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
 /// The response headers that a page may read, besides those that browsers always show.
@@ -69,7 +70,7 @@ impl Cors {
         // Also without an origin: a cache would otherwise give that response to an allowed page.
         let caching = headers.get(header::CACHE_CONTROL);
         if self.origin.is_some() || caching.is_none_or(|caching| caching != "no-store") {
-            headers.append(header::VARY, HeaderValue::from_static("origin"));
+            add_vary(headers, "origin");
         }
         if let Some(origin) = self.origin {
             headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);

@@ -406,3 +406,20 @@ async fn the_route_endpoint_lists_gateways_to_connect_to() {
     }
     grid.stop().await;
 }
+
+#[tokio::test]
+async fn a_response_that_varies_by_two_headers_names_them_in_one_line() {
+    let grid = Grid::start().await;
+    let layout = format!("/v1/events/{}/layout?version=0", grid.event(60).await);
+    for (path, expected) in [
+        ("/login", "accept-encoding, accept-language"),
+        ("/web/spacegrid.js", "accept-encoding, origin"),
+        (&layout, "accept-encoding, origin"),
+    ] {
+        let response = grid.http.get(grid.url(path)).send().await;
+        let response = response.expect("a response");
+        let lines: Vec<_> = response.headers().get_all("vary").iter().collect();
+        assert_eq!(lines, [expected], "{path}");
+    }
+    grid.stop().await;
+}
