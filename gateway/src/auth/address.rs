@@ -49,6 +49,27 @@ pub(super) fn is_forwarded(headers: &HeaderMap) -> bool {
     headers.contains_key(FORWARDED_FOR) || headers.contains_key(FORWARDED)
 }
 
+/// Whether the internet cannot reach an address. That includes 100.64.0.0/10, which VPNs and Kubernetes clusters use.
+pub(crate) fn is_private_address(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        IpAddr::V4(address) => {
+            let is_shared = matches!(address.octets(), [100, 64..128, ..]);
+            address.is_loopback() || address.is_private() || address.is_link_local() || is_shared
+        }
+        IpAddr::V6(address) => {
+            address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local()
+        }
+    }
+}
+
+/// Whether the peer and all forwarded addresses are private. The proxies need not be trusted: a forged entry hides no true one.
+pub(crate) fn is_private_request(peer: Option<PeerAddress>, headers: &HeaderMap) -> bool {
+    let mut hops = forwarded_last_first(headers);
+    hops.push(peer.map(|peer| peer.0));
+    hops.into_iter()
+        .all(|hop| hop.is_some_and(is_private_address))
+}
+
 /// The forwarded addresses, last first. An entry without a usable address is `None`.
 fn forwarded_last_first(headers: &HeaderMap) -> Vec<Option<IpAddr>> {
     let texts = |name| {

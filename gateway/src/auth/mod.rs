@@ -36,7 +36,7 @@ pub mod unit_claims;
 pub mod unit_roles;
 mod ws_tickets;
 
-pub(crate) use address::PeerAddress;
+pub(crate) use address::{PeerAddress, is_private_address, is_private_request};
 pub(crate) use bearer::Bearer;
 pub use caller::{Caller, Identified};
 pub(crate) use identity::Identity;

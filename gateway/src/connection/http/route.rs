@@ -5,7 +5,8 @@
 //! gateways, so that the others need not receive its change events. Those gateways are chosen by rendezvous hashing: every
 //! gateway computes the same ones, and a gateway that starts or stops changes at most one of them. Connected clients are not moved.
 //!
-//! Gateways that are not ready are left out. Loopback and unspecified addresses are returned only to clients on this machine.
+//! Gateways that are not ready are left out. Loopback and unspecified addresses are returned only to clients on this machine, and
+//! private addresses only to clients in a private network.
 
 use std::net::IpAddr;
 
@@ -17,7 +18,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::answer::ok;
 use super::problem::HttpResult;
-use crate::auth::PeerAddress;
+use crate::auth::{PeerAddress, is_private_address, is_private_request};
 use crate::failure::Failure;
 use crate::shared::SharedState;
 
@@ -56,8 +57,8 @@ impl GatewayAddress {
     }
 }
 
-/// Whether a URL reaches the same gateway from every machine.
-fn is_remotely_reachable(url: &str) -> bool {
+/// Whether a URL reaches the same gateway from another machine, in a private network or else on the internet.
+fn is_remotely_reachable(url: &str, is_private_client: bool) -> bool {
     let Ok(url) = url.parse::<Uri>() else {
         return false;
     };
@@ -67,7 +68,8 @@ fn is_remotely_reachable(url: &str) -> bool {
         .parse::<IpAddr>()
         .map(|address| address.to_canonical())
     {
-        Ok(address) => !address.is_loopback() && !address.is_unspecified(),
+        Ok(address) if address.is_loopback() || address.is_unspecified() => false,
+        Ok(address) => is_private_client || !is_private_address(address),
         Err(_) => !host.is_empty() && !host.eq_ignore_ascii_case("localhost"),
     }
 }
@@ -95,7 +97,8 @@ pub(super) async fn route(
     let mut gateways = shared.grid.client.ready_gateways(is_ready);
     let peer = peer.map(|Extension(peer)| peer);
     if !shared.identity.is_local_request(peer, &headers) {
-        gateways.retain(|url| is_remotely_reachable(url));
+        let is_private_client = is_private_request(peer, &headers);
+        gateways.retain(|url| is_remotely_reachable(url, is_private_client));
     }
     // Nodes behind one balancer share its address.
     gateways.sort_unstable();
@@ -185,7 +188,7 @@ mod tests {
             "https://grid.example/some/path",
             "http://[2001:db8::1]:7700",
         ] {
-            assert!(is_remotely_reachable(url), "{url}");
+            assert!(is_remotely_reachable(url, true), "{url}");
         }
         for url in [
             "http://0.0.0.0:7700",
@@ -197,7 +200,7 @@ mod tests {
             "http://localhost:7700",
             "",
         ] {
-            assert!(!is_remotely_reachable(url), "{url}");
+            assert!(!is_remotely_reachable(url, true), "{url}");
         }
     }
 

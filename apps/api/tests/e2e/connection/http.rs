@@ -423,3 +423,25 @@ async fn a_response_that_varies_by_two_headers_names_them_in_one_line() {
     }
     grid.stop().await;
 }
+
+#[tokio::test]
+async fn only_clients_in_a_private_network_are_routed_to_private_addresses() {
+    let grid = Grid::with_address("http://10.0.0.1:7700", Mode::Token { own_key: None }).await;
+    for (hops, count) in [
+        ("10.0.0.9", 1),
+        ("100.64.0.9", 1),
+        ("100.128.0.9", 0),
+        ("fd00::9, 192.168.1.1", 1),
+        ("203.0.113.7", 0),
+        ("10.0.0.9, 203.0.113.7", 0),
+        ("203.0.113.7, 10.0.0.2", 0),
+        ("unknown", 0),
+    ] {
+        let forwarded = [("x-forwarded-for", hops)];
+        let route = grid.call(Method::GET, "/v1/route", None, &forwarded, None);
+        let (_, route) = route.await;
+        let gateways = route["gateways"].as_array().expect("a list");
+        assert_eq!(gateways.len(), count, "{hops}");
+    }
+    grid.stop().await;
+}
