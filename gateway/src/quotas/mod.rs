@@ -14,6 +14,7 @@ mod meter;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use axum::http::{Extensions, HeaderMap};
 use grid_config::{DefaultRole, QuotaLimits, QuotaSettings};
 use smallvec::SmallVec;
 use uuid::Uuid;
@@ -327,6 +328,25 @@ pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Cha
         }
     }
     Err(rejection(settings, usage.meter, exhausted))
+}
+
+/// Counts an anonymous HTTP request as a command of its sender's address. Each `purpose` has buckets of its own, which visitors
+/// cannot use up; it begins with a slash, unlike a unit's name.
+///
+/// # Errors
+/// `quota_exceeded`, with a time to wait.
+pub async fn charge_sender(
+    shared: &Shared,
+    (extensions, headers): (&Extensions, &HeaderMap),
+    purpose: &str,
+) -> Result<(), Failure> {
+    let address = shared
+        .identity
+        .address_of(extensions.get().copied(), headers);
+    let mut usage = Usage::one(Meter::Commands);
+    usage.unit = UnitQuota::new(purpose, None);
+    let sender = Caller::anonymous(Uuid::nil(), address);
+    charge(shared, sender, usage).await.map(drop)
 }
 
 /// Like [`charge`], for a caller whose class is known. It does not check whether quotas apply to the caller.

@@ -2,7 +2,8 @@
 //!
 //! Only the payment's identity is taken from a webhook; the grid then queries the provider. If the webhook names none of our
 //! payments, as for refunds and disputes, the provider is queried for that too. Webhooks may therefore arrive late, twice,
-//! in any order or not at all. Stripe's webhooks must have a valid signature.
+//! in any order or not at all. Stripe's webhooks must have a valid signature. Those of other providers are unsigned, so they need
+//! such a provider, and have a quota.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,12 +16,12 @@ use app_rules::ticketing::order;
 use app_rules::{LEVEL_RECOVERY, Named, Reply, UserId, domains};
 use axum::Router;
 use axum::extract::{Path, State};
-use axum::http::HeaderMap;
+use axum::http::{Extensions, HeaderMap};
 use axum::routing::post;
 use futures_util::StreamExt;
 use gateway::calls::Operation;
 use gateway::connection::http::{Body, HttpResult, ok};
-use gateway::{ErrorCode, Failure, Shared};
+use gateway::{ErrorCode, Failure, Shared, quotas};
 use hex::FromHex;
 use ring::hmac;
 use serde_json::{Value, json};
@@ -46,6 +47,7 @@ pub(crate) fn is_provider_webhook(path: &str) -> bool {
 async fn receive(
     State(shared): State<Arc<Shared>>,
     Path(provider): Path<String>,
+    extensions: Extensions,
     headers: HeaderMap,
     sent: Body,
 ) -> HttpResult {
@@ -65,6 +67,12 @@ async fn receive(
         if !is_signed {
             return Err(Failure::bad_request("the signature is wrong, missing or too old").into());
         }
+    } else if settings.is_stripe_only {
+        let text =
+            "Stripe is the only payment provider: send its webhooks to /v1/payment-webhooks/stripe";
+        return Err(Failure::not_found(text).into());
+    } else {
+        quotas::charge_sender(&shared, (&extensions, &headers), "/webhooks").await?;
     }
     let webhook = serde_json::from_str(&text).unwrap_or_default();
     let concerned = match &settings.providers {

@@ -50,6 +50,7 @@ pub(crate) fn configure_payments(
     let secret = secret.transpose()?;
     gateway.set_payments(PaymentSetup {
         stripe_secret: secret,
+        is_stripe_only: settings.yookassa.is_none() && settings.provider_url.is_none(),
         needs_mail: settings.needs_mail(),
         lacks_payouts: settings.provider_url.is_none(),
         providers: providers

@@ -13,6 +13,8 @@ use uuid::Uuid;
 pub struct PaymentSetup {
     /// The signing secret of Stripe's webhooks. Without it they are rejected.
     pub stripe_secret: Option<grid_config::Reloading<String>>,
+    /// Whether Stripe is the only provider, so that no unsigned webhook is genuine.
+    pub is_stripe_only: bool,
     /// Whether buyers must have given a mail address, since a receipt goes there.
     pub needs_mail: bool,
     /// Whether providers are configured, and none of them can pay money out of wallets.

@@ -1,5 +1,6 @@
 //! Quotas on the storage, outgoing messages and guesses that untrusted callers can cause.
 
+use app_api::{GatewayExt, PaymentSetup};
 use futures_util::future::join_all;
 use grid_config::QuotaLimits;
 use serde_json::json;
@@ -297,4 +298,35 @@ async fn a_quota_that_stops_a_later_step_does_not_deny_the_earlier_one() {
     assert_eq!(error["data"], json!({"outcome": "unknown"}));
     assert!(text(&error["detail"]).contains(EXCEEDED), "{error}");
     grid.stop().await;
+}
+
+#[tokio::test]
+async fn unsigned_webhooks_need_a_provider_that_sends_them_and_have_their_own_quota() {
+    let metadata = json!({"entity": person(1), "payment_id": person(2)});
+    let webhook = json!({"object": {"metadata": metadata}});
+    for (is_stripe_only, expected) in [(true, ["not_found"; 4]), (false, ["", "", EXCEEDED, ""])] {
+        let grid = public_grid(|settings| settings.quotas.commands = per_day(0, 2, 0)).await;
+        let gateway = grid.gateway.as_ref().expect("it runs");
+        gateway.set_payments(PaymentSetup {
+            is_stripe_only,
+            ..PaymentSetup::default()
+        });
+        let mut codes = Vec::new();
+        for (address, path) in [
+            (CAFE_IP, "/v1/payment-webhooks/yookassa"),
+            (CAFE_IP, "/v1/payment-news/plain"),
+            (CAFE_IP, "/v1/payment-webhooks/other"),
+            (HOME_IP, "/v1/payment-webhooks/other"),
+        ] {
+            let response = Visitor::anonymous(&grid, address)
+                .post(path, &webhook)
+                .await;
+            codes.push(code(&response).to_owned());
+        }
+        assert_eq!(codes, expected);
+        let neighbour = Visitor::guest(&grid, CAFE_IP).await;
+        let request = json!({"subject": "Seats", "text": "Where are they?"});
+        neighbour.call_ok("file_request", request).await;
+        grid.stop().await;
+    }
 }
