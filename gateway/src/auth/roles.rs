@@ -118,7 +118,7 @@ impl Roles {
     }
 
     /// Whether these are the roles of a user without an account.
-    pub(crate) fn is_guest(self) -> bool {
+    pub fn is_guest(self) -> bool {
         let has = |role| self.has(Role::sdk(role));
         self.has(Role::HOLDER) || (has(SdkRole::Buyer) && !has(SdkRole::Bidder))
     }

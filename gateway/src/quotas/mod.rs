@@ -142,7 +142,7 @@ pub(crate) fn has_staff_role(shared: &Shared, caller: Caller) -> bool {
 }
 
 /// Whether quotas apply to the caller at all.
-pub(crate) fn is_subject_to_quotas(shared: &Shared, caller: &Caller) -> bool {
+pub fn is_subject_to_quotas(shared: &Shared, caller: &Caller) -> bool {
     !shared.identity.is_trusted() && !caller.is_manager && !shared.edge.is_exempt(caller.address)
 }
 
@@ -288,7 +288,7 @@ impl Quotas {
 }
 
 /// An IPv4 address, or the /56 of an IPv6 address: many providers give one household all 256 of its /64 networks.
-fn network_of(address: IpAddr) -> u128 {
+pub fn network_of(address: IpAddr) -> u128 {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_ipv6_mapped().to_bits(),
         IpAddr::V6(address) => address.to_bits() >> 72 << 72,

@@ -3,12 +3,12 @@
 
 use app_rules::UserId;
 use app_rules::accounts::person::{Identifier, parse_email, without_invisible};
-use credentials::address::{canonical_mail, read_login, read_phone, read_phone_as_typed};
+use credentials::address::{
+    canonical_mail, mailbox_name, read_login, read_phone, read_phone_as_typed,
+};
 use gateway::Failure;
 use ring::hmac;
 use uuid::Uuid;
-
-use super::mailboxes::mailbox_name;
 
 /// A parsed name that identifies an account.
 #[derive(Clone, Debug)]

@@ -1,19 +1,10 @@
 //! Keyed hashes of email addresses, by which messages are counted per recipient without storing the address.
 
-use credentials::address::canonical_mail;
+use credentials::address::mailbox_name;
 use ring::hmac;
 use uuid::Uuid;
 
 use super::keys::derive_key;
-
-/// The same for all spellings of a mailbox. Unlike accounts, it ignores a `+tag` at every domain: most servers deliver
-/// `ann+seats@` to `ann@`.
-pub(super) fn mailbox_name(address: &str) -> String {
-    let address = canonical_mail(address);
-    let (local, domain) = address.rsplit_once('@').unwrap_or((&address, ""));
-    let local = local.split('+').next().unwrap_or(local);
-    format!("{local}@{domain}")
-}
 
 #[derive(Debug)]
 pub(crate) struct Mailboxes(hmac::Key);

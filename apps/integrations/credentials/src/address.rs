@@ -39,6 +39,15 @@ pub fn canonical_mail(address: &str) -> String {
     }
 }
 
+/// The same for all spellings of a mailbox. Unlike [`canonical_mail`], it ignores a `+tag` at every domain: most servers deliver
+/// `ann+seats@` to `ann@`.
+pub fn mailbox_name(address: &str) -> String {
+    let address = canonical_mail(address);
+    let (local, domain) = address.rsplit_once('@').unwrap_or((&address, ""));
+    let local = local.split('+').next().unwrap_or(local);
+    format!("{local}@{domain}")
+}
+
 fn folded(text: &str) -> String {
     let lower = text.nfkc().flat_map(char::to_lowercase);
     // Greek has two lower-case forms of sigma.

@@ -87,7 +87,8 @@ fn identified(parts: &Parts) -> Option<Caller> {
     found.and_then(|found| found.0)
 }
 
-pub(crate) fn caller_or_guest(shared: &Shared, parts: &Parts) -> Caller {
+/// The authenticated caller, or else an anonymous one with the client's address.
+pub fn caller_or_guest(shared: &Shared, parts: &Parts) -> Caller {
     identified(parts).unwrap_or_else(|| {
         let peer = parts.extensions.get::<PeerAddress>().copied();
         Caller::anonymous(

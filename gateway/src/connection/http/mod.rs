@@ -18,6 +18,6 @@ mod route;
 pub(crate) mod router;
 
 pub use answer::{created, ok, ok_at};
-pub use extract::{AuthenticatedCaller, Body, Listing, id, partition};
-pub(crate) use extract::{caller_or_guest, idempotency_key};
+pub(crate) use extract::idempotency_key;
+pub use extract::{AuthenticatedCaller, Body, Listing, caller_or_guest, id, partition};
 pub use problem::{HttpResult, Problem};
