@@ -39,6 +39,7 @@ use crate::table::domains;
 use crate::ticketing::box_office;
 use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::order::OrderSpace;
+use crate::ticketing::origin::OriginSpace;
 use crate::ticketing::passes::PassSpace;
 use crate::ticketing::show::ShowSpace;
 use crate::units::UnitsSpace;

@@ -56,8 +56,10 @@ pub const LEVEL_REPAIRS: u16 = 26;
 pub const LEVEL_SPLIT_PAYMENT_REVERSAL: u16 = 30;
 /// Checkouts queue and waiting rooms admit at the payment provider's pace, and one final deadline bounds a basket.
 pub const LEVEL_CHECKOUT_QUEUE: u16 = 31;
+/// A waiting room follows its on-sale, a place can change its holder, and an event limits the buyers of one address or mailbox.
+pub const LEVEL_FAIR_ON_SALE: u16 = LEVEL_REPEATED_RESTORES;
 
-const LEVEL_NEWEST_OWN: u16 = LEVEL_CHECKOUT_QUEUE;
+const LEVEL_NEWEST_OWN: u16 = LEVEL_FAIR_ON_SALE;
 
 /// The newest level that this build knows.
 pub const LEVEL_NEWEST: u16 = if LEVEL_NEWEST_OWN > platform::LEVEL_NEWEST {

@@ -38,6 +38,7 @@ use crate::table::domains;
 use crate::ticketing::box_office::messages as box_office;
 use crate::ticketing::order::desk_refunds;
 use crate::ticketing::order::messages as order;
+use crate::ticketing::origin::messages as origin;
 use crate::ticketing::passes::messages as passes;
 use crate::ticketing::show::messages as show;
 use crate::ticketing::waiting_room::messages as waiting_room;

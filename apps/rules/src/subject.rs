@@ -88,11 +88,12 @@ impl ArchiveSpace {
     }
 
     pub(crate) fn for_waiting_room_query(&self, query: &waiting_room::Query) -> Option<ArchiveRef> {
-        use waiting_room::Query::{ForecastMarker, ForecastPlaces, Marker, Order, Places};
+        use waiting_room::Query::{Entry, ForecastMarker, ForecastPlaces, Marker, Order, Places};
         let (Marker { event_id }
         | Places { event_id, .. }
         | ForecastMarker { event_id }
         | ForecastPlaces { event_id, .. }
+        | Entry { event_id, .. }
         | Order { event_id, .. }) = query;
         self.archived(event_id.0)
     }

@@ -157,6 +157,12 @@ macro_rules! domains {
                 record Deployment(units::Deployment),
                 due next_deadline => fire_next(),
             }
+            origins: OriginSpace = Origin {
+                command origin::RemoveOrigin => remove(sales, orders) -> origin::OriginRemoved | origin::Rejection,
+                query origin::Query => query(sales) -> origin::Answer,
+                change origin::BuyersRemoved,
+                due next_deadline => fire_next(sales, orders),
+            }
         }
     };
 }

@@ -5,6 +5,7 @@
 //! the order of [`Domains`].
 
 mod admission;
+mod buyers;
 mod compact;
 mod feed_key;
 mod kind;
@@ -28,11 +29,13 @@ use crate::domain::parts::{NamedViews, restore_parts};
 use crate::domain::set::DomainSet as _;
 use crate::domains::{self, Domains};
 use crate::feature_level::{
-    LEVEL_ACCESS_CONTROL, LEVEL_BUDGETS, LEVEL_COMPACT_BIDS, LEVEL_FAULT_ISOLATION, LEVEL_HALLS,
-    LEVEL_NEWEST, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING, LEVEL_REPAIRS, LEVEL_WAITING_ROOM,
+    LEVEL_ACCESS_CONTROL, LEVEL_BUDGETS, LEVEL_COMPACT_BIDS, LEVEL_FAIR_ON_SALE,
+    LEVEL_FAULT_ISOLATION, LEVEL_HALLS, LEVEL_NEWEST, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING,
+    LEVEL_REPAIRS, LEVEL_WAITING_ROOM,
 };
 use crate::messages::{Change, Context};
 use crate::suspension;
+use crate::ticketing::origin::Wanted;
 use crate::ticketing::show::ShowSpace;
 use crate::ticketing::{box_office, order, waiting_room};
 use admission::Growth;
@@ -126,7 +129,11 @@ impl Unit {
 
     fn dispatch(&mut self, context: Context, command: Command) -> Reply {
         let domains = &mut self.domains;
+        if let Some(rejection) = buyers::rejection_without_origin(domains, context, &command) {
+            return Reply::rejected(rejection);
+        }
         match command {
+            Command::Buyer(request) => buyers::serve(domains, context, *request),
             Command::Auction(command) => {
                 let auctions = &mut domains.auctions;
                 Reply::Auction(domains.follows.watch(context, auctions, command))
@@ -138,6 +145,10 @@ impl Unit {
                 let event_id = command.event_id();
                 let rooms = &mut sales.waiting_rooms;
                 let reply = rooms.apply(context, &sales.box_office, command);
+                if is_new && reply.is_ok() {
+                    let orders = &domains.orders;
+                    orders.pass_cancellation_to_room(context, sales, event_id);
+                }
                 if is_new {
                     domains.orders.pass_pace_to_room(sales, event_id);
                 }
@@ -172,6 +183,7 @@ impl Unit {
             Command::WaitingRoom(command) => ended.archived(command.event_id().0),
             Command::Domain(Named(issued)) => self.domains.archive_for_command(&issued.command),
             Command::Prepare(_) => None,
+            Command::Buyer(request) => ended.archived(request.event_id.0),
             Command::LotBid(compact) => ended.archived_sale(compact.bid.sale_id),
         }
     }
@@ -214,6 +226,10 @@ fn reply_while_archived(command: &Command, pack: ArchiveRef) -> Reply {
         Command::WaitingRoom(waiting_room::Command::Join { .. }) => {
             Reply::WaitingRoom(Err(waiting_room::Rejection::EventOver))
         }
+        Command::Buyer(request) => match request.wanted {
+            Wanted::Seats(_) => Reply::BoxOffice(Err(box_office::Rejection::EventOver)),
+            _ => Reply::WaitingRoom(Err(waiting_room::Rejection::EventOver)),
+        },
         _ => Reply::Away(pack),
     }
 }
@@ -280,6 +296,7 @@ impl Space for Unit {
             Command::Domain(Named(issued)) => rules >= issued.command.since(),
             Command::Prepare(_) => rules >= LEVEL_ACCESS_CONTROL,
             Command::LotBid(_) => rules >= LEVEL_COMPACT_BIDS,
+            Command::Buyer(_) => rules >= LEVEL_FAIR_ON_SALE,
         }
     }
 
@@ -298,6 +315,7 @@ impl Space for Unit {
             Command::Domain(Named(issued)) => issued.command.entity(issued.by.user),
             Command::Prepare(announced) => announced.event_id.0,
             Command::LotBid(compact) => compact.bid.sale_id,
+            Command::Buyer(request) => request.event_id.0,
         }
     }
 
@@ -391,6 +409,14 @@ impl Space for Unit {
             // Ticket invoices begin at this level.
             if before >= LEVEL_HALLS {
                 ended.plan_invoice_erasures(context.now());
+            }
+        }
+        if before < LEVEL_FAIR_ON_SALE && context.feature_level() >= LEVEL_FAIR_ON_SALE {
+            let Domains { orders, sales, .. } = &mut self.domains;
+            for event_id in sales.waiting_rooms.event_ids().collect::<Vec<_>>() {
+                orders.pass_cancellation_to_room(context, sales, event_id);
+                let rooms = &mut sales.waiting_rooms;
+                rooms.follow_sale(context, &sales.box_office, event_id);
             }
         }
     }

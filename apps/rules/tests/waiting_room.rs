@@ -231,6 +231,14 @@ impl Driver {
                 let limit = ((SEATS - self.sold) * 150).div_ceil(200);
                 assert!(self.model.open_passes() <= limit, "over {limit} passes");
             }
+            RoomChange::PassesRenewed { expires_at, .. } => {
+                assert_eq!(self.sold, SEATS, "only passes that cannot buy are renewed");
+                for (_, status) in &mut self.model.entries {
+                    if let Status::Admitted(until) = status {
+                        *until = expires_at.as_millis();
+                    }
+                }
+            }
             RoomChange::PassesExpired { numbers, .. } => {
                 for number in numbers {
                     let status = &mut self.model.entries[*number as usize].1;
@@ -322,6 +330,11 @@ impl Driver {
                 let user = user(number);
                 // Fire due deadlines before the command.
                 self.apply(None);
+                let joins = self.model.entries.iter().filter(|entry| entry.0 == user);
+                // The tests of origins cover the limit of joins.
+                if joins.count() >= waiting_room::JOINS_PER_BUYER_MAX.into() {
+                    return;
+                }
                 match self.room(waiting_room::Command::Join { event_id, user }) {
                     Ok(Reply::Joined(_)) => self.model.join(user),
                     Err(Rejection::RoomFull { .. }) => {

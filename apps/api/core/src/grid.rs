@@ -106,7 +106,10 @@ impl AppGrid {
     ) -> impl Future<Output = Result<Reply, Failure>> + use<'_> {
         let kind = match command {
             Command::Auction(_) => "auction",
-            Command::BoxOffice(_) | Command::WaitingRoom(_) | Command::Prepare(_) => "event",
+            Command::BoxOffice(_)
+            | Command::WaitingRoom(_)
+            | Command::Prepare(_)
+            | Command::Buyer(_) => "event",
             Command::Domain(_) | Command::LotBid(_) => "other",
         };
         self.command_counts.add(Unit::entity_of(&command), kind);
@@ -130,11 +133,19 @@ impl AppGrid {
         operation: Operation,
         command: box_office::Command,
     ) -> impl Future<Output = Result<box_office::Reply, Failure>> + use<'_> {
-        self.execute(operation, Command::BoxOffice(command))
-            .map(|reply| match reply? {
-                Reply::BoxOffice(reply) => reply.map_err(box_office_rejection),
-                _ => Err(Failure::unexpected("another domain's reply")),
-            })
+        self.execute_in_box_office(operation, Command::BoxOffice(command))
+    }
+
+    /// Executes a command of any kind that the box office replies to.
+    pub(crate) fn execute_in_box_office(
+        &self,
+        operation: Operation,
+        command: Command,
+    ) -> impl Future<Output = Result<box_office::Reply, Failure>> + use<'_> {
+        self.execute(operation, command).map(|reply| match reply? {
+            Reply::BoxOffice(reply) => reply.map_err(box_office_rejection),
+            _ => Err(Failure::unexpected("another domain's reply")),
+        })
     }
 
     /// `currency` formats the minimum of a bid that is too low.
@@ -351,8 +362,9 @@ fn reply_of(executed: Result<Executed<Reply>, GridError>) -> Result<Reply, GridE
 /// Converts the rejections that commands of all domains can get, so that no handler needs to know them.
 fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
     use app_rules::budget::Rejection::{EntityFull, MemoryFull};
-    use app_rules::domains::Rejection::{Budget, Suspension};
+    use app_rules::domains::Rejection::{Budget, Origin, Suspension, Tickets};
     use app_rules::suspension::Rejection::{CommandSkipped, EntitySuspended};
+    use app_rules::ticketing::order::Rejection::Sale;
 
     let Reply::Domain(Named(Err(rejection))) = &reply else {
         return Ok(reply);
@@ -361,6 +373,10 @@ fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
         Budget(MemoryFull {}) => Err(Failure::new(ErrorCode::MemoryFull, rejection.to_string())),
         Budget(EntityFull {}) | Suspension(CommandSkipped {} | EntitySuspended {}) => {
             Err(Failure::refused(rejection.code(), rejection.to_string()))
+        }
+        // The limits of a buyer's origin apply to the box office's and the waiting room's commands.
+        Origin(_) | Tickets(Sale(box_office::Rejection::TooManySeats { .. })) => {
+            Err(crate::calls::refused(rejection.clone()))
         }
         _ => Ok(reply),
     }

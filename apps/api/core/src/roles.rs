@@ -27,6 +27,12 @@ pub const BUYERS: Permission = Permission::Application(&PermissionSpec {
     description: "bidders and buyers",
     denial: "that needs the role bidder or buyer",
 });
+/// [`BUYERS`], and callers who can become a guest.
+pub const VISITORS: Permission = Permission::Application(&PermissionSpec {
+    roles: Roles::new(&[Role::sdk(SdkRole::Anyone), BIDDER, BUYER]),
+    description: "bidders, buyers and callers without a login",
+    denial: "that needs the role bidder or buyer, or no login",
+});
 pub const PAYERS: Permission = Permission::Application(&PermissionSpec {
     roles: Roles::new(&[BIDDER, BUYER, CASHIER]),
     description: "bidders, buyers and cashiers",

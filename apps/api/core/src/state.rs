@@ -13,6 +13,7 @@ use tickets::{Issuer, PassService, TicketSigner};
 use crate::grid::AppGrid;
 use crate::payments::providers::{PaymentSetup, ProviderQueries};
 use crate::purchases::PurchaseLog;
+use crate::ticketing::origins::Origins;
 use crate::ticketing::waiting_room::{self, Lobby};
 
 #[derive(Debug)]
@@ -20,6 +21,7 @@ pub struct CoreState {
     pub grid: Arc<AppGrid>,
     /// This gateway's users in waiting rooms.
     pub(crate) lobby: Arc<Lobby>,
+    pub origins: Origins,
     /// The purchase log.
     pub purchases: PurchaseLog,
     /// Set once payment providers are configured; unset if buyers pay outside the grid.
@@ -43,6 +45,7 @@ impl CoreState {
         Ok(Self {
             grid: Arc::new(AppGrid::new(Arc::clone(setup.grid))),
             lobby: Arc::default(),
+            origins: Origins::new(setup.ticket_key.first()),
             purchases: PurchaseLog::default(),
             payments: OnceLock::new(),
             issuer: Arc::new(ticket_issuer(setup.settings, setup.ticket_key)?),

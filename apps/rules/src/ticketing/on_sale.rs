@@ -3,13 +3,14 @@
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use crate::feature_level::LEVEL_REPAIRS;
+use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_REPAIRS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{
-    BoxOfficeSpace, Command, Rejection, Reply, TicketEnd, TicketView,
+    BoxOfficeSpace, Command, NewEvent, Rejection, Reply, TicketEnd, TicketView,
 };
 use crate::ticketing::show::messages::{Change, Show, ShowEdited};
+use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::waiting_room::WaitingRoomSpace;
 
 /// A partition's ticket on-sales. Auction sales are in `saleroom`.
@@ -33,7 +34,9 @@ impl OnSales {
                 event_id, buyer, ..
             } => {
                 let now = context.now();
-                if !self.waiting_rooms.may_hold(*event_id, *buyer, now) {
+                if !self.waiting_rooms.may_hold(*event_id, *buyer, now)
+                    && !self.is_presale(context, &command)
+                {
                     return Err(Rejection::WaitingRoomRequired);
                 }
                 None
@@ -69,6 +72,34 @@ impl OnSales {
                 .on_purchase(context, &self.box_office, event_id, buyer);
         }
         Ok(reply)
+    }
+
+    /// Whether a hold has a code and precedes the general on-sale. The room is for the general on-sale, so only the code decides.
+    fn is_presale(&self, context: Context, command: &Command) -> bool {
+        let Command::Hold { event_id, wish, .. } = command else {
+            return false;
+        };
+        let sale = self.box_office.on_sale_status(*event_id);
+        context.feature_level() >= LEVEL_FAIR_ON_SALE
+            && wish.code.is_some()
+            && sale.is_some_and(|sale| context.now() < sale.on_sale_at)
+    }
+
+    /// Replaces an event's terms and settings, and moves its room's draw with the start of the on-sale.
+    pub(crate) fn set_settings(
+        &mut self,
+        context: Context,
+        terms: NewEvent,
+        settings: ShowSettings,
+    ) -> Result<(), Rejection> {
+        let (event_id, to) = (terms.event_id, terms.on_sale_at);
+        let before = self.box_office.on_sale_status(event_id);
+        self.box_office.set_settings(context, terms, settings)?;
+        if let Some(before) = before.filter(|before| before.on_sale_at != to) {
+            self.waiting_rooms
+                .move_draw(context, event_id, (before.on_sale_at, to));
+        }
+        Ok(())
     }
 
     /// Sells a paid hold. If the hold has expired, sells the same seats if they are still free.
@@ -132,7 +163,8 @@ impl OnSales {
         event_id: EventId,
         by: UserId,
     ) -> Option<Show> {
-        self.update_waiting_room(event_id);
+        self.waiting_rooms
+            .follow_sale(context, &self.box_office, event_id);
         let terms = self.box_office.settings(event_id)?.1.terms(event_id);
         let show = self.box_office.show(event_id)?;
         context.emit(Change::Edited(Box::new(ShowEdited { by, terms })));

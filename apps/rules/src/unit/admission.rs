@@ -11,9 +11,11 @@ use crate::budget::Reserve;
 use crate::common::named::Named;
 use crate::desk::DeskCommand;
 use crate::domains::{self, Domains, Rejection};
+use crate::ids::{EventId, UserId};
 use crate::payments::wallet;
 use crate::suspension;
 use crate::ticketing::order::OrderCommand;
+use crate::ticketing::origin::Wanted;
 use crate::ticketing::{show, waiting_room};
 
 /// Bids may use the reserve from this long before the end of their auction or lot.
@@ -52,7 +54,7 @@ pub(super) fn growth_of(
             bid_until(domains.auctions.end_time(*auction_id))
         }
         Command::LotBid(compact) => lot_bid(&compact.bid),
-        Command::WaitingRoom(command) if is_rejoin(domains, command) => Growth::Allowed,
+        _ if is_rejoin(domains, command) => Growth::Allowed,
         Command::Prepare(_) if is_new_entity => Growth::Rejected,
         Command::Domain(Named(issued)) => match &issued.command {
             Saleroom(Bid(bid)) => lot_bid(bid),
@@ -81,10 +83,22 @@ pub(super) fn growth_of(
     }
 }
 
-/// A page joins again after each reconnection, to get notifications about its place.
-fn is_rejoin(domains: &Domains, command: &waiting_room::Command) -> bool {
+/// A client joins again after each reconnection, to get notifications about its place.
+fn is_rejoin(domains: &Domains, command: &Command) -> bool {
     let rooms = &domains.sales.waiting_rooms;
-    matches!(command, waiting_room::Command::Join { user, .. } if rooms.has_place(command.event_id(), *user))
+    joiner(command).is_some_and(|(event_id, user)| rooms.has_place(event_id, user))
+}
+
+fn joiner(command: &Command) -> Option<(EventId, UserId)> {
+    match command {
+        Command::WaitingRoom(waiting_room::Command::Join { event_id, user }) => {
+            Some((*event_id, *user))
+        }
+        Command::Buyer(request) if matches!(request.wanted, Wanted::Place { .. }) => {
+            Some((request.event_id, request.user))
+        }
+        _ => None,
+    }
 }
 
 /// Rejects a command that would run a suspended deadline itself, or that relies on the deadline to reject late callers. Holds,
@@ -96,11 +110,13 @@ pub(super) fn suspension_rejection(
     now: Timestamp,
 ) -> Option<Rejection> {
     use domains::Command::{Ended, Gift, Saleroom};
-    use waiting_room::Command::{Join, Open};
 
     let is_overdue = match command {
         Command::Auction(_) => domains.auctions.is_overdue(entity, now),
-        Command::WaitingRoom(command @ (Join { .. } | Open { .. })) => {
+        Command::WaitingRoom(waiting_room::Command::Open { .. }) => {
+            domains.sales.waiting_rooms.is_overdue(entity, now)
+        }
+        _ if joiner(command).is_some() => {
             domains.sales.waiting_rooms.is_overdue(entity, now) && !is_rejoin(domains, command)
         }
         Command::Domain(Named(issued)) => match &issued.command {

@@ -9,7 +9,7 @@ use crate::common::named::{Named, to_bytes, variant_path};
 use crate::domains;
 use crate::feature_level::LEVEL_COMPACT_BIDS;
 use crate::ids::EventId;
-use crate::ticketing::{box_office, waiting_room};
+use crate::ticketing::{box_office, origin, waiting_room};
 
 /// A command to one of the domains.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +22,8 @@ pub enum Command {
     Prepare(Box<Prepare>),
     /// See [`Command::of_domain`].
     LotBid(CompactBid),
+    /// A hold or a join with the buyer's origin. The reply is that of the box office or the waiting room.
+    Buyer(Box<origin::BuyerRequest>),
 }
 
 impl Command {
@@ -56,6 +58,10 @@ impl Command {
         let encoded = match self {
             Self::Domain(Named(issued)) => to_bytes(&issued.command),
             Self::LotBid(_) => return "Saleroom.Bid".to_owned(),
+            Self::Buyer(request) => {
+                let wanted = to_bytes(&request.wanted).unwrap_or_default();
+                return format!("Buyer.{}", variant_path(&wanted));
+            }
             _ => to_bytes(self),
         };
         variant_path(&encoded.unwrap_or_default())
@@ -92,7 +98,7 @@ impl Command {
             },
             Self::Domain(Named(issued)) => issued.command.adds_data(),
             Self::Prepare(_) => false,
-            Self::LotBid(_) => true,
+            Self::LotBid(_) | Self::Buyer(_) => true,
         }
     }
 }

@@ -52,7 +52,8 @@ impl Model {
                 Command::WaitingRoom(_)
                 | Command::Domain(_)
                 | Command::Prepare(_)
-                | Command::LotBid(_) => {
+                | Command::LotBid(_)
+                | Command::Buyer(_) => {
                     unreachable!("they have models of their own")
                 }
             })

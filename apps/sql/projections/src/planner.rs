@@ -121,6 +121,12 @@ pub fn kind_and_entity(change: &dyn AnyChange) -> (&'static str, Uuid) {
                 C::Paused { .. } => "room_paused",
                 C::Resumed { .. } => "room_resumed",
                 C::RateChanged { .. } => "room_rate_changed",
+                C::Halted { .. } => "room_halted",
+                C::Continued { .. } => "room_continued",
+                C::PassesRenewed { .. } => "room_passes_renewed",
+                C::DrawMoved { .. } => "room_draw_moved",
+                C::Reserved { .. } => "room_reserved",
+                C::Transferred { .. } => "room_place_transferred",
             };
             (kind, change.event_id().0)
         }

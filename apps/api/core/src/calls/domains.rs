@@ -4,7 +4,7 @@ use app_rules::accounts::person;
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom;
 use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
-use app_rules::ticketing::{order, show};
+use app_rules::ticketing::{order, origin, show};
 use app_rules::{Named, Reply, UserId, desk};
 use async_recursion::async_recursion;
 use gateway::calls::{Operation, Untagged};
@@ -87,6 +87,9 @@ pub fn check_allowed(answer: &Answer) -> Result<(), Failure> {
             return Err(refused(rejection.clone().into()));
         }
         Answer::Show(show::Answer::Refused(rejection)) => {
+            return Err(refused(rejection.clone().into()));
+        }
+        Answer::Origin(origin::Answer::Refused(rejection)) => {
             return Err(refused(rejection.clone().into()));
         }
         _ => return Ok(()),

@@ -25,6 +25,7 @@ const FIRST_CHOICE_WAIT: Duration = Duration::from_millis(250);
 const PROBE_WAIT: Duration = Duration::from_secs(2);
 /// How long further answers are collected after the first, so that the nearest partition does not get every new entity.
 const COLLECT_WAIT: Duration = Duration::from_millis(50);
+const CROWD_PROBE_AGE_MAX: Duration = Duration::from_secs(1);
 /// Draws per partition of the grid. With a single partition up, all of them miss it with a chance of e^-32.
 const DRAWS_PER_PARTITION_MAX: u32 = 32;
 /// The most IDs that are tried for a sale. At most half of the partitions are reserved, so all fail with a chance of 2^-32.
@@ -162,7 +163,26 @@ impl AppGrid {
         {
             return Ok(first);
         }
-        let available = self.available_partitions().await;
+        let available = self.available_partitions(Duration::ZERO).await;
+        self.first_available(first, draw, &available)
+    }
+
+    /// Like [`Self::place`] for a crowd, which shares one round of probes a second.
+    pub async fn place_in_crowd(
+        &self,
+        mut draw: impl FnMut() -> Result<Uuid, Failure>,
+    ) -> Result<Uuid, Failure> {
+        let available = self.available_partitions(CROWD_PROBE_AGE_MAX).await;
+        self.first_available(draw()?, draw, &available)
+    }
+
+    fn first_available(
+        &self,
+        first: Uuid,
+        mut draw: impl FnMut() -> Result<Uuid, Failure>,
+        available: &BTreeSet<PartitionId>,
+    ) -> Result<Uuid, Failure> {
+        let partition = self.layout.partition_of(first);
         if available.is_empty() || available.contains(&partition) {
             return Ok(first);
         }
@@ -176,11 +196,11 @@ impl AppGrid {
     }
 
     /// Concurrent callers share one round of probes, because under load every first choice is slow.
-    async fn available_partitions(&self) -> BTreeSet<PartitionId> {
+    async fn available_partitions(&self, age_max: Duration) -> BTreeSet<PartitionId> {
         let asked_at = Instant::now();
         let mut last = self.last_probes.lock().await;
         if let Some((ended_at, available)) = &*last
-            && *ended_at > asked_at
+            && *ended_at + age_max > asked_at
         {
             return available.clone();
         }

@@ -216,6 +216,10 @@ pub struct EventBody {
     pub groups: Option<Vec<PriceGroup>>,
     pub codes: Option<Vec<PriceCode>>,
     pub billing: Option<EventBilling>,
+    /// How many guests of one network address can queue and buy without confirming an email address. 1,000 by default.
+    pub guests_per_address: Option<u32>,
+    /// Whether every buyer needs a confirmed email address, with one place and one seat limit for each mailbox.
+    pub confirmed_buyers: Option<bool>,
 }
 
 /// Either `seats` by their labels, at most 100, or a `quantity` of the best available, in one `section` or anywhere.

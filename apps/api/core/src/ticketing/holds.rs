@@ -1,7 +1,8 @@
 //! Holding, buying and releasing seats.
 
 use app_rules::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRequest};
-use app_rules::{EventId, HoldId, LEVEL_HALLS, LEVEL_IDEMPOTENT_CONFIRM};
+use app_rules::ticketing::origin::{Origin, Wanted};
+use app_rules::{Command, EventId, HoldId, LEVEL_HALLS, LEVEL_IDEMPOTENT_CONFIRM, UserId};
 use axum::http::Method;
 use gateway::calls::{Call, CallContext};
 use gateway::convert::time;
@@ -12,6 +13,7 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use super::code_quota::PRICE_CODE_QUOTA;
+use super::origins::{SecondAttempt, buyer_command, first_origin, needs_confirmation};
 use super::shared_codes::{Retries, is_used_up};
 use super::signing::sign_all;
 use super::views::ticket;
@@ -80,23 +82,21 @@ async fn hold_seats(
 ) -> Result<Hold, Failure> {
     let pass = body.pass.take();
     let choice = seat_choice(body)?;
-    waiting_room::check_pass(context, event_id, pass.as_deref())?;
-    let with_code = match &choice {
-        SeatChoice::Request(request) if request.code.is_some() => Some(request.clone()),
-        _ => None,
-    };
-    let mut held = match submit_hold(&context, event_id, choice) {
+    // A presale code needs no pass, and only the event knows whether a code is one.
+    if pass.is_some() || choice.code().is_none() {
+        waiting_room::check_pass(context, event_id, pass.as_deref())?;
+    }
+    let origin = first_origin(context, EventId(event_id));
+    let mut held = match submit_hold(&context, (event_id, origin), choice.clone()) {
         Ok(submitted) => submitted
             .await
             .map_err(|failure| failure.with_upgrade_hint("these options for seat requests"))
             .and_then(held),
         Err(failure) => Err(failure),
     };
-    if let Some(request) = with_code
-        && is_used_up(&held)
-    {
+    if needs_confirmation(&held) || is_used_up(&held) {
         // Boxed, so that the future of every other hold stays small.
-        held = Box::pin(hold_with_shared_code(context, event_id, request, held)).await;
+        held = Box::pin(hold_again(context, (event_id, origin), choice, held)).await;
     }
     let hold_id = held.as_ref().map_or(Uuid::nil(), |held| held.hold_id);
     let purchases = &context.shared.core().purchases;
@@ -109,19 +109,32 @@ async fn hold_seats(
     held
 }
 
-async fn hold_with_shared_code(
+/// Repeats a rejected hold with the buyer's mailbox, and with a shared code's seats from other dates.
+async fn hold_again(
     context: CallContext<'_>,
-    event_id: Uuid,
-    request: Box<SeatRequest>,
+    (event_id, mut origin): (Uuid, Option<Origin>),
+    choice: SeatChoice,
     mut result: Result<Hold, Failure>,
 ) -> Result<Hold, Failure> {
-    let code = request.code.clone().unwrap_or_default();
-    let mut retries = Retries::new(EventId(event_id), code, request.seat_count());
+    let second = match needs_confirmation(&result) {
+        true => SecondAttempt::find(context, EventId(event_id)).await?,
+        false => None,
+    };
+    let context = second.as_ref().map_or(context, |it| it.context(context));
+    if let Some(second) = &second {
+        origin = Some(second.origin);
+        let submitted = submit_hold(&context, (event_id, origin), choice.clone())?;
+        result = submitted.await.and_then(held);
+    }
+    let Some((code, seats)) = choice.code() else {
+        return result;
+    };
+    let mut retries = Retries::new(EventId(event_id), code.to_owned(), seats);
     while is_used_up(&result)
         && let Some(retry) = retries.next(context).await?
     {
-        let choice = SeatChoice::Request(request.clone());
-        result = submit_hold(&retry, event_id, choice)?.await.and_then(held);
+        let submitted = submit_hold(&retry, (event_id, origin), choice.clone())?;
+        result = submitted.await.and_then(held);
     }
     result
 }
@@ -129,7 +142,7 @@ async fn hold_with_shared_code(
 /// Not an `async fn`, because each hold that waits for the grid would then keep the memory of its operation's hasher.
 fn submit_hold<'a>(
     context: &CallContext<'a>,
-    event_id: Uuid,
+    (event_id, origin): (Uuid, Option<Origin>),
     choice: SeatChoice,
 ) -> Result<impl Future<Output = Result<box_office::Reply, Failure>> + use<'a>, Failure> {
     let (buyer, id) = (context.by.user(), EventId(event_id));
@@ -141,53 +154,22 @@ fn submit_hold<'a>(
     if named > SEATS_PER_REQUEST_MAX {
         return Err(Failure::bad_request("too many seats in one request"));
     }
-    let mut operation = context.on("hold_seats", event_id)?;
-    let command = match choice {
-        SeatChoice::Seats(seats) => {
-            for seat in &seats {
-                operation = operation.text(seat);
-            }
-            box_office::Command::HoldSeats {
-                event_id: id,
-                buyer,
-                seats,
-            }
-        }
-        SeatChoice::BestAvailable { section, quantity } => {
-            operation = operation
-                .number(i64::from(quantity))
-                .text(section.as_deref().unwrap_or("\0any"));
-            box_office::Command::HoldBestAvailable {
-                event_id: id,
-                buyer,
-                section,
-                quantity,
-            }
-        }
-        SeatChoice::Request(seat_request) => {
-            operation = operation.text(&serde_json::to_string(&seat_request).unwrap_or_default());
-            let is_upgraded = context.grid().client.feature_level() >= LEVEL_HALLS;
-            match *seat_request {
-                // Below feature level 15 prices cannot change, so the shown total needs no check.
-                SeatRequest {
-                    seats,
-                    quantity: None,
-                    code: None,
-                    ..
-                } if !is_upgraded => box_office::Command::HoldSeats {
-                    event_id: id,
-                    buyer,
-                    seats,
-                },
-                seat_request => box_office::Command::Hold {
-                    event_id: id,
-                    buyer,
-                    wish: Box::new(seat_request),
-                },
-            }
+    let operation = context.on("hold_seats", event_id)?;
+    let operation = match &choice {
+        SeatChoice::Seats(seats) => seats.iter().fold(operation, |it, seat| it.text(seat)),
+        SeatChoice::BestAvailable { section, quantity } => operation
+            .number(i64::from(*quantity))
+            .text(section.as_deref().unwrap_or("\0any")),
+        SeatChoice::Request(seat_request) => operation.json(seat_request),
+    };
+    let command = match origin {
+        Some(origin) => buyer_command(*context, id, origin, Wanted::Seats(choice.into_request())),
+        None => {
+            let level = context.grid().client.feature_level();
+            Command::BoxOffice(choice.into_command((id, buyer), level))
         }
     };
-    Ok(context.grid().execute_box_office(operation, command))
+    Ok(context.grid().execute_in_box_office(operation, command))
 }
 
 fn held(reply: box_office::Reply) -> Result<Hold, Failure> {
@@ -379,7 +361,7 @@ async fn release_hold(
 }
 
 /// Which seats a buyer wants.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SeatChoice {
     Seats(Vec<String>),
     BestAvailable {
@@ -388,6 +370,59 @@ pub enum SeatChoice {
     },
     /// A request with further options, such as a code.
     Request(Box<SeatRequest>),
+}
+
+impl SeatChoice {
+    /// The code, and the number of seats that it is for.
+    fn code(&self) -> Option<(&str, u32)> {
+        match self {
+            Self::Request(request) => Some((request.code.as_deref()?, request.seat_count())),
+            _ => None,
+        }
+    }
+
+    fn into_request(self) -> SeatRequest {
+        match self {
+            Self::Seats(seats) => SeatRequest {
+                seats,
+                ..SeatRequest::default()
+            },
+            Self::BestAvailable { section, quantity } => SeatRequest {
+                section,
+                quantity: Some(quantity),
+                ..SeatRequest::default()
+            },
+            Self::Request(request) => *request,
+        }
+    }
+
+    /// The oldest command that can express the choice.
+    fn into_command(self, (event_id, buyer): (EventId, UserId), level: u16) -> box_office::Command {
+        match self {
+            Self::Seats(seats) => box_office::Command::HoldSeats {
+                event_id,
+                buyer,
+                seats,
+            },
+            Self::BestAvailable { section, quantity } => box_office::Command::HoldBestAvailable {
+                event_id,
+                buyer,
+                section,
+                quantity,
+            },
+            // Below feature level 15 prices cannot change, so the shown total needs no check.
+            Self::Request(wish)
+                if level < LEVEL_HALLS && wish.quantity.is_none() && wish.code.is_none() =>
+            {
+                Self::Seats(wish.seats).into_command((event_id, buyer), level)
+            }
+            Self::Request(wish) => box_office::Command::Hold {
+                event_id,
+                buyer,
+                wish,
+            },
+        }
+    }
 }
 
 /// Either labels, or a quantity of the best available.

@@ -137,7 +137,7 @@ async fn query_event(
     Ok((answer, read_position))
 }
 
-async fn show(
+pub(super) async fn show(
     context: CallContext<'_>,
     id: Uuid,
     (): (),

@@ -56,6 +56,39 @@ impl BoxOfficeSpace {
         self.hold(context, event_id, buyer, seats, Pricing::Agreed(&agreed))
     }
 
+    /// The seats that count towards a buyer's limit: held, owned, or bought and transferred.
+    pub(crate) fn seats_of(&self, event_id: EventId, buyer: UserId) -> u32 {
+        let index = self.indexes.get(&event_id);
+        index.map_or(0, |index| index.seats_of(buyer))
+    }
+
+    /// A buyer's open holds, each with its number of seats, in the order of their numbers.
+    pub(crate) fn open_holds(
+        &self,
+        event_id: EventId,
+        buyer: UserId,
+    ) -> impl Iterator<Item = (HoldId, u32)> {
+        let found = self.event(event_id);
+        let numbers = found.map(|(_, index)| index.buyers.holds_of(buyer).to_vec());
+        let mut numbers = numbers.unwrap_or_default();
+        numbers.sort_unstable();
+        numbers.into_iter().filter_map(move |number| {
+            let hold = found?.0.holds.get(number)?;
+            Some((hold.hold_id, hold.seats.len() as u32))
+        })
+    }
+
+    /// Checks that a buyer who `has` some seats, under any user ID, may get more.
+    pub(crate) fn check_seat_limit(
+        &self,
+        event_id: EventId,
+        has: u32,
+        quantity: u32,
+    ) -> Result<(), Rejection> {
+        let (event, _) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
+        event.check_limit(has, quantity)
+    }
+
     /// Holds seats, which must be unoccupied and in ascending order.
     pub(super) fn hold(
         &mut self,
@@ -176,7 +209,7 @@ impl Event {
             self.check_on_sale(now, code.is_some_and(|code| code.early))?;
         }
         let check_limit = |quantity| match requester {
-            Requester::Buyer(buyer) => index.check_limit(self, buyer, quantity),
+            Requester::Buyer(buyer) => self.check_limit(index.seats_of(buyer), quantity),
             Requester::Organiser => Ok(()),
         };
         let Some(size) = seat_request.quantity else {
@@ -350,9 +383,8 @@ impl Event {
 }
 
 impl EventIndex {
-    /// Checks that a buyer may buy more seats. Valid tickets that they bought and transferred count.
-    fn check_limit(&self, event: &Event, buyer: UserId, quantity: u32) -> Result<(), Rejection> {
-        let transferred = self.transferred.get(&buyer).copied().unwrap_or(0);
-        event.check_limit(self.buyers.seats_of(buyer) + transferred, quantity)
+    /// Valid tickets that the buyer bought and transferred count too.
+    fn seats_of(&self, buyer: UserId) -> u32 {
+        self.buyers.seats_of(buyer) + self.transferred.get(&buyer).copied().unwrap_or(0)
     }
 }

@@ -9,7 +9,7 @@ use super::expiries::Expiries;
 use super::extras::HostAndExtras;
 use super::hall_work::{HallWork, NewHall};
 use super::index::{Counters, EventIndex};
-use super::messages::{Change, Command, NewEvent, Rejection, Reply, SeatRequest};
+use super::messages::{Change, Command, LATECOMERS_MS, NewEvent, Rejection, Reply, SeatRequest};
 use super::seat::{Occupancy, Seat};
 use super::sizes::SEAT_STEPS;
 use super::state::{BoxOfficeSlot, Event, ExpiredHolds, HoldSlab, event_mut};
@@ -21,6 +21,7 @@ use crate::domain::Domain;
 use crate::feature_level::LEVEL_HALLS;
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
+use crate::ticketing::show::schedule::Opening;
 
 /// All events of a partition with their seats.
 ///
@@ -49,6 +50,22 @@ pub struct OnSaleStatus {
     pub seats_per_buyer: u32,
     /// Seats that are free, or on hold and for sale.
     pub unsold: u32,
+    pub free: u32,
+    /// The event is a draft, waits to be opened by hand, or was closed by hand.
+    pub is_stopped: bool,
+    /// An on-sale that was closed by hand can be opened again until its default end.
+    pub ends_at: Option<Timestamp>,
+}
+
+impl OnSaleStatus {
+    pub(crate) fn has_ended(&self, now: Timestamp) -> bool {
+        self.ends_at.is_some_and(|at| at <= now)
+    }
+
+    /// Whether seats can be held without a presale code.
+    pub(crate) fn is_open(&self, now: Timestamp) -> bool {
+        !self.is_stopped && self.on_sale_at <= now && !self.has_ended(now)
+    }
 }
 
 /// An event for writing, with its index and the expiries.
@@ -202,11 +219,19 @@ impl BoxOfficeSpace {
     pub fn on_sale_status(&self, event_id: EventId) -> Option<OnSaleStatus> {
         let (event, index) = self.event(event_id)?;
         let counters = Counters::sum(&index.parts);
+        let settings = event.settings();
+        let is_closed = settings.closed_at.is_some();
         Some(OnSaleStatus {
             host: event.head.host,
             on_sale_at: event.terms.on_sale_at,
             seats_per_buyer: event.terms.max_seats_per_buyer,
             unsold: counters.free + counters.held - counters.held_off_sale,
+            free: counters.free,
+            is_stopped: is_closed || settings.is_draft || settings.opening == Opening::Awaited,
+            ends_at: match is_closed {
+                true => Some(event.terms.starts_at + LATECOMERS_MS),
+                false => event.off_sale_at(),
+            },
         })
     }
 

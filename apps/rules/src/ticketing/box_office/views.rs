@@ -246,6 +246,7 @@ impl Event {
             draft: settings.is_draft,
             opens_by_hand: settings.opening == Opening::Awaited,
             closed_by_hand: settings.closed_at.is_some(),
+            has_presale: settings.codes.iter().any(|code| code.early),
         }
     }
 }

@@ -361,6 +361,22 @@ impl OrderSpace {
         }
     }
 
+    /// Ends a hold and its order against the buyer's will, unless a bank has promised the payment. Returns whether it did.
+    pub(crate) fn end_unpaid_hold(
+        &mut self,
+        context: Context,
+        sales: &mut OnSales,
+        (event_id, hold_id): (EventId, HoldId),
+    ) -> bool {
+        let order = self.order(event_id, hold_id);
+        if order.is_some_and(|(_, order)| order.stage == Stage::Promised) {
+            return false;
+        }
+        sales.box_office.end_hold(context, event_id, hold_id);
+        self.on_hold_released(context, (event_id, hold_id));
+        true
+    }
+
     /// Ends an unpaid order, and closes its payment page.
     pub(super) fn expire_order(&mut self, context: Context, number: u32, mut order: Order) {
         if order.stage.is_open()

@@ -13,6 +13,7 @@ impl OrderSpace {
     pub(super) fn cancel(
         &mut self,
         context: Context,
+        sales: &mut OnSales,
         CancelEvent { event_id, reason }: CancelEvent,
     ) -> Result<Done, Rejection> {
         check_text("reason", reason.as_ref(), REASON_BYTES_MAX)?;
@@ -25,9 +26,24 @@ impl OrderSpace {
             at: now.into(),
             reason,
         });
+        self.pass_cancellation_to_room(context, sales, event_id);
         update_passes(context, event_id);
         self.begin_round(event_id, now, EventNotification::Cancelled, None);
         Ok(self.emit_rules(context, event_id))
+    }
+
+    /// Halts the event's waiting room if the event is cancelled. The box office does not know of cancellations.
+    pub(crate) fn pass_cancellation_to_room(
+        &self,
+        context: Context,
+        sales: &mut OnSales,
+        event_id: EventId,
+    ) {
+        if self.is_cancelled(event_id) {
+            sales
+                .waiting_rooms
+                .cancel(context, &sales.box_office, event_id);
+        }
     }
 
     /// Ends tickets of one confirmed hold, and refunds them in full. An external shop refunds its own tickets.

@@ -9,12 +9,13 @@ use grid_core::{Slot, Timestamp};
 
 use super::deadlines::Deadline;
 use super::messages::{
-    CheckoutQueue, CheckoutQueueQuery, Done, PageDemand, QUEUE_WAIT_MS_MAX, Rejection, SetPace,
+    Checkout, CheckoutQueue, CheckoutQueueQuery, Done, PageDemand, QUEUE_WAIT_MS_MAX, Rejection,
+    SetPace,
 };
 use super::model::{Order, Queued};
 use super::space::OrderSpace;
 use super::state::{QueueState, RequestCounts};
-use crate::ids::{Actor, EventId};
+use crate::ids::{Actor, EventId, UserId};
 use crate::ticketing::box_office::BoxOfficeSpace;
 use crate::ticketing::on_sale::OnSales;
 
@@ -79,6 +80,25 @@ impl OrderSpace {
             return Err(Rejection::QueueFull { estimate_s });
         }
         Ok(())
+    }
+
+    /// Rejects a checkout if `limit` other holds of the buyer wait for a page.
+    pub(crate) fn check_own_queue(
+        &self,
+        sales: &OnSales,
+        (buyer, checkout): (UserId, &Checkout),
+        limit: usize,
+    ) -> Result<(), Rejection> {
+        let event_id = checkout.event_id;
+        let holds = sales.box_office.open_holds(event_id, buyer);
+        let others = holds.filter(|(id, _)| *id != checkout.hold_id && !checkout.with.contains(id));
+        let orders = others.filter_map(|(hold_id, _)| self.order(event_id, hold_id));
+        if orders.filter(|(_, order)| order.queued.is_some()).count() < limit {
+            return Ok(());
+        }
+        let (pace, (waiting, _)) = (self.queue_state(event_id).pace, self.queued(event_id));
+        let estimate_s = pace.map_or(0, |pace| pace.wait_ms(waiting)).div_ceil(1_000);
+        Err(Rejection::QueueFull { estimate_s })
     }
 
     /// Gives an order the last place, unless it needs no page. `is_repeat` means that its basket has requested a page before.

@@ -159,7 +159,7 @@ impl OrderSpace {
             OrderCommand::LetIn(args) => self.check_in(context, sales, by, args),
             OrderCommand::UndoLetIn(args) => self.undo_check_in(context, (by, is_staff), args),
             OrderCommand::SetReturns(args) => self.set_returns(context, sales, args),
-            OrderCommand::Cancel(args) => self.cancel(context, args),
+            OrderCommand::Cancel(args) => self.cancel(context, sales, args),
             OrderCommand::Move(args) => self.move_event(context, sales, (by, None), args),
             OrderCommand::Reschedule(Reschedule { moved, shift }) => {
                 self.move_event(context, sales, (by, Some(&shift)), moved)

@@ -12,7 +12,7 @@ use super::shared_codes::{CopyCodes, TransferCodeSeats};
 use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message;
-use crate::feature_level::{LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
+use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -73,6 +73,14 @@ pub struct EditEvent {
     /// `false` publishes a draft. `true` unpublishes an event that has no holds and has never sold a seat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub draft: Option<bool>,
+    /// How many guests of one network address can queue and buy without confirming an email address: at most 100,000, and 1,000
+    /// by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guests_per_address: Option<u32>,
+    /// Whether every buyer needs a confirmed email address. All spellings of a mailbox then share one place in the waiting room,
+    /// and `max_seats_per_buyer`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub confirmed_buyers: Option<bool>,
 }
 
 impl EditEvent {
@@ -97,7 +105,15 @@ impl EditEvent {
             share: None,
             staff: None,
             draft: None,
+            guests_per_address: None,
+            confirmed_buyers: None,
         }
+    }
+
+    /// Whether the edit needs [`LEVEL_FAIR_ON_SALE`].
+    #[must_use]
+    pub const fn limits_buyers(&self) -> bool {
+        self.guests_per_address.is_some() || self.confirmed_buyers.is_some()
     }
 }
 
@@ -254,6 +270,7 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         let sets_retention = |billing: &EventBilling| billing.keep_years.is_some();
         match self {
+            Self::Edit(edit) if edit.limits_buyers() => LEVEL_FAIR_ON_SALE,
             Self::Edit(edit) if edit.billing.as_ref().is_some_and(sets_retention) => LEVEL_REPAIRS,
             Self::Edit(edit) if edit.draft.is_some() || edit.sale == Some(SaleStep::ByHand) => {
                 LEVEL_ORDER_TERMS

@@ -12,13 +12,14 @@ use super::messages::{
 use super::schedule::Opening;
 use super::settings::ShowSettings;
 use crate::common::validation::{LINE_BYTES_MAX, at_most, require, text};
-use crate::feature_level::LEVEL_ORDER_TERMS;
+use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_ORDER_TERMS};
 use crate::fold_code;
 use crate::ids::{Actor, EventId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{self, BoxOfficeSpace, NewEvent};
 use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::order::OrderSpace;
+use crate::ticketing::origin::messages::GUESTS_PER_ADDRESS_MAX;
 
 /// The maximum number of changes in one hall edit.
 const CHANGES_MAX: usize = 5_000;
@@ -53,7 +54,7 @@ pub(super) fn edit_event(
     by: Actor,
     edit: EditEvent,
 ) -> Result<Show, Rejection> {
-    let (events, event_id, now) = (&mut sales.box_office, edit.event_id, context.now());
+    let (events, event_id, now) = (&sales.box_office, edit.event_id, context.now());
     check_right(events, event_id, by, Right::Edit)?;
     let (old_terms, old) = events.settings(event_id).ok_or_else(event_not_found)?;
     let old_terms = old_terms.without_hall();
@@ -87,8 +88,8 @@ pub(super) fn edit_event(
         "draft",
         "the event has buyers; close the on-sale or cancel the event instead",
     )?;
-    // Waiting room passes would expire before the on-sale starts.
-    let is_later = terms.on_sale_at > old_terms.on_sale_at.max(now);
+    // A room that does not follow its on-sale would let passes expire before the start.
+    let is_later = level < LEVEL_FAIR_ON_SALE && terms.on_sale_at > old_terms.on_sale_at.max(now);
     let admits_from = sales
         .waiting_rooms
         .admits_from(event_id)
@@ -114,9 +115,9 @@ pub(super) fn edit_event(
     settings.version += 1;
     settings.log_activity(ActivityEntry::new(now, by.user, kind, 0));
     let has_new_retention = settings.billing.keep_years != old.billing.keep_years;
-    events.set_settings(context, terms, settings)?;
+    sales.set_settings(context, terms, settings)?;
     if has_new_retention {
-        events.replan_invoice_erasure(context, event_id);
+        sales.box_office.replan_invoice_erasure(context, event_id);
     }
     sales
         .emit_edit(context, event_id, by.user)
@@ -171,6 +172,17 @@ fn edited(
     settings.billing.keep_years = settings.billing.keep_years.or(keep_years);
     set(&mut settings.share, edit.share);
     set(&mut settings.staff, edit.staff);
+    set(
+        &mut settings.guests_per_address,
+        edit.guests_per_address.map(Some),
+    );
+    set(&mut settings.confirmed_buyers, edit.confirmed_buyers);
+    let guests = settings.guests_per_address.unwrap_or(0) as usize;
+    at_most(
+        "guests_per_address",
+        guests,
+        GUESTS_PER_ADDRESS_MAX as usize,
+    )?;
     checks::counts(&settings)?;
     settings.phases.sort_by_key(|phase| phase.until);
     for code in &mut settings.codes {

@@ -316,6 +316,7 @@ pub enum ActivityKind {
     Published,
     Unpublished,
     RefundReopened,
+    BuyersRemoved,
 }
 
 /// The type of an artist.

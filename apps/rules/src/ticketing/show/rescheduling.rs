@@ -87,6 +87,6 @@ impl OnSales {
         shift.move_doors_and_end(&mut settings.about, to);
         settings.version += 1;
         self.box_office.move_event(context, event_id, to, venue)?;
-        self.box_office.set_settings(context, terms, settings)
+        self.set_settings(context, terms, settings)
     }
 }

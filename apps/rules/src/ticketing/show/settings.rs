@@ -68,6 +68,10 @@ pub(crate) struct ShowSettings {
     /// By the code's number in `names`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) shared_codes: BTreeMap<u16, SharedCode>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) guests_per_address: Option<u32>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) confirmed_buyers: bool,
 }
 
 impl ShowSettings {
@@ -163,6 +167,8 @@ impl ShowSettings {
             draft: self.is_draft,
             opens_by_hand: self.opening == Opening::Awaited,
             closed_by_hand: self.closed_at.is_some(),
+            guests_per_address: self.guests_per_address,
+            confirmed_buyers: self.confirmed_buyers,
         }
     }
 }

@@ -124,6 +124,9 @@ pub struct ShowCard {
     /// Whether the organiser has closed the on-sale. It stays closed when the event is moved.
     #[serde(default, skip_serializing_if = "is_default")]
     pub closed_by_hand: bool,
+    /// Whether the event has a code with which seats can be held before the on-sale starts.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_presale: bool,
 }
 
 /// An event in a chronological list.
@@ -194,6 +197,12 @@ pub struct ShowTerms {
     /// Whether the organiser has closed the on-sale. It stays closed when the event is moved.
     #[serde(default, skip_serializing_if = "is_default")]
     pub closed_by_hand: bool,
+    /// How many guests of one network address can queue and buy without confirming an email address, if that was set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guests_per_address: Option<u32>,
+    /// Whether every buyer needs a confirmed email address.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub confirmed_buyers: bool,
 }
 
 /// The view of an event for its host and staff.

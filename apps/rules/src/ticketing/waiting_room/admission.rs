@@ -7,7 +7,7 @@ use super::lottery::{self, Secret};
 use super::messages::{ADMISSION_INTERVAL_MS, BATCH_MAX, Change, Phase, Rejection, Reply};
 use super::space::{RoomWriter, WaitingRoomSpace, check_rate};
 use super::state::{Batch, CREDIT_PER_PASS, Room, Stage};
-use crate::feature_level::LEVEL_PACED_ADMISSION;
+use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_PACED_ADMISSION};
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::OnSaleStatus;
@@ -17,6 +17,8 @@ const CATCH_UP_PERCENT: u64 = 25;
 
 /// While memory is full, a room checks this often whether it can admit users again.
 const MEMORY_PAUSE_MS: u64 = 1_000;
+/// The same while every unsold seat is on hold. That can last for days, if the seats await bank transfers.
+const NO_FREE_SEAT_PAUSE_MS: u64 = 5_000;
 
 impl WaitingRoomSpace {
     pub(super) fn open_now(
@@ -61,8 +63,8 @@ impl WaitingRoomSpace {
     ) -> Result<Reply, Rejection> {
         let writer = self.writer(event_id).ok_or(Rejection::RoomNotFound)?;
         let room = writer.room;
-        if room.is_paused != is_paused {
-            room.is_paused = is_paused;
+        if room.control.is_paused != is_paused {
+            room.control.is_paused = is_paused;
             context.emit(if is_paused {
                 Change::Paused { event_id, by }
             } else {
@@ -104,15 +106,24 @@ impl WaitingRoomSpace {
             return;
         };
         let now = context.now();
+        let follows_sale = context.feature_level() >= LEVEL_FAIR_ON_SALE;
+        if follows_sale {
+            writer.follow_sale(context, sale, event_id);
+        }
         if writer.room.phase == Phase::Gathering {
-            if writer.room.opens_at <= now {
+            if writer.room.opens_at <= now && !writer.room.is_halted() {
                 writer.seal(context, event_id);
             }
         } else if writer.room.next_expiry().is_some_and(|at| at <= now) {
-            writer.expire_batch(context, event_id);
+            match follows_sale && writer.room.passes_must_wait(sale, now) {
+                true => writer.renew_passes(context, event_id),
+                false => writer.expire_batch(context, event_id),
+            }
         } else if context.is_memory_full() {
             // Holds are rejected, so an admitted user would lose their turn.
             (writer.room.credit, writer.room.credited_at) = (0, now + MEMORY_PAUSE_MS);
+        } else if follows_sale && sale.free == 0 {
+            (writer.room.credit, writer.room.credited_at) = (0, now + NO_FREE_SEAT_PAUSE_MS);
         } else {
             writer.admit(context, sale, event_id);
         }
@@ -234,7 +245,7 @@ impl Room {
     fn status_reply(&self) -> Reply {
         Reply::Changed {
             phase: self.phase,
-            is_paused: self.is_paused,
+            is_paused: self.control.is_paused,
         }
     }
 
@@ -279,13 +290,12 @@ impl Room {
             let credited_ms = self.credited_at.as_millis() + wait_ms;
             Some(Timestamp::from_millis(credited_ms.max(spaced_ms)))
         };
-        match self.phase {
-            Phase::Gathering => Some(self.opens_at),
+        let own = match self.phase {
+            Phase::Gathering => (!self.is_halted()).then_some(self.opens_at),
             Phase::Sealed => None,
-            Phase::Open => [self.next_expiry(), admission()]
-                .into_iter()
-                .flatten()
-                .min(),
-        }
+            Phase::Open => admission(),
+        };
+        let due = [own, self.next_expiry(), self.continues_at(sale)];
+        due.into_iter().flatten().min()
     }
 }

@@ -38,6 +38,15 @@ impl DepartedRanks {
         }
     }
 
+    /// Undoes [`Self::leave`].
+    pub(super) fn come_back(&mut self, rank: u32) {
+        let mut number = rank as usize + 1;
+        while let Some(sum) = self.sums.get_mut(number - 1) {
+            *sum -= 1;
+            number += lowest_bit(number);
+        }
+    }
+
     /// How many of the ranks before this one have left.
     pub fn before(&self, rank: u32) -> u32 {
         let mut number = (rank as usize).min(self.sums.len());

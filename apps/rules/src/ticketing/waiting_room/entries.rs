@@ -7,6 +7,7 @@ use super::lottery;
 use super::messages::{Change, PassEnd, Phase, Rejection, Reply};
 use super::space::{RoomWriter, WaitingRoomSpace};
 use super::state::{Entry, Room, Stage};
+use crate::feature_level::LEVEL_FAIR_ON_SALE;
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
@@ -21,47 +22,23 @@ impl WaitingRoomSpace {
         user: UserId,
     ) -> Result<Reply, Rejection> {
         let RoomWriter { room, index } = self.writer(event_id).ok_or(Rejection::RoomNotFound)?;
-        if let Some(&number) = index.numbers.get(&user)
-            && let Some(entry) = room.entry(number)
-            && matches!(entry.stage, Stage::Waiting | Stage::Admitted)
-        {
-            return Ok(Reply::Joined(room.place(index, event_id, number, user)));
+        if let Some(number) = room.open_entry(index, user) {
+            return Ok(Reply::Joined(room.place(index, event_id, number)));
         }
-        if sale.unsold == 0 {
-            return Err(Rejection::SoldOut);
-        }
-        let limit = room.entries_max;
-        let number = room.entries.len() as u32;
-        if number >= limit {
-            return Err(Rejection::RoomFull { limit });
-        }
-        if room.phase == Phase::Gathering {
-            let pseudonym = lottery::pseudonym(&room.lottery.salt, event_id.0, user.0);
-            room.lottery.list_digest =
-                lottery::append_to_digest(&room.lottery.list_digest, &pseudonym);
-        }
-        room.entries.push(Entry {
-            user,
-            stage: Stage::Waiting,
-        });
-        index.numbers.insert(user, number);
-        index.waiting += 1;
-        if room.phase == Phase::Open {
-            index.departed.push();
-        }
+        room.check_joinable(context, sale)?;
+        let number = room.append(index, event_id, user);
         context.emit(Change::Joined {
             event_id,
             user,
             number,
         });
-        Ok(Reply::Joined(room.place(index, event_id, number, user)))
+        Ok(Reply::Joined(room.place(index, event_id, number)))
     }
 
     /// Whether the user waits or is admitted, so that joining only returns their place.
     pub(crate) fn has_place(&self, event_id: EventId, user: UserId) -> bool {
         let room = self.room(event_id);
-        let entry = room.and_then(|(room, index)| room.entry(*index.numbers.get(&user)?));
-        entry.is_some_and(|entry| matches!(entry.stage, Stage::Waiting | Stage::Admitted))
+        room.is_some_and(|(room, index)| room.open_entry(index, user).is_some())
     }
 
     /// Removes a waiting user from the queue, or ends an admitted user's pass.
@@ -75,14 +52,7 @@ impl WaitingRoomSpace {
         let number = *index.numbers.get(&user).ok_or(Rejection::NotInRoom)?;
         match room.entry(number).map(|entry| entry.stage) {
             Some(Stage::Waiting) => {
-                room.set_stage(number, Stage::Left);
-                room.counts.left += 1;
-                index.waiting -= 1;
-                if room.phase == Phase::Open
-                    && let Some(rank) = index.rank_of(room, number)
-                {
-                    index.departed.leave(rank);
-                }
+                room.depart(index, number);
                 context.emit(Change::Left {
                     event_id,
                     user,
@@ -125,6 +95,65 @@ impl WaitingRoomSpace {
 }
 
 impl Room {
+    /// The number of the user's entry, if that waits or is admitted.
+    pub(super) fn open_entry(&self, index: &RoomIndex, user: UserId) -> Option<u32> {
+        let number = *index.numbers.get(&user)?;
+        matches!(self.entry(number)?.stage, Stage::Waiting | Stage::Admitted).then_some(number)
+    }
+
+    pub(super) fn check_joinable(
+        &self,
+        context: Context,
+        sale: &OnSaleStatus,
+    ) -> Result<(), Rejection> {
+        if self.control.extras.is_cancelled {
+            return Err(Rejection::EventCancelled);
+        }
+        if context.feature_level() >= LEVEL_FAIR_ON_SALE && sale.has_ended(context.now()) {
+            return Err(Rejection::OffSale);
+        }
+        if sale.unsold == 0 {
+            return Err(Rejection::SoldOut);
+        }
+        let limit = self.entries_max;
+        match self.entries.len() < limit as usize {
+            true => Ok(()),
+            false => Err(Rejection::RoomFull { limit }),
+        }
+    }
+
+    /// Adds a waiting entry, and returns its number.
+    pub(super) fn append(&mut self, index: &mut RoomIndex, event_id: EventId, user: UserId) -> u32 {
+        let number = self.entries.len() as u32;
+        if self.phase == Phase::Gathering {
+            let pseudonym = lottery::pseudonym(&self.lottery.salt, event_id.0, user.0);
+            self.lottery.list_digest =
+                lottery::append_to_digest(&self.lottery.list_digest, &pseudonym);
+        }
+        self.entries.push(Entry {
+            user,
+            stage: Stage::Waiting,
+        });
+        index.add(user, number);
+        index.waiting += 1;
+        if self.phase == Phase::Open {
+            index.departed.push();
+        }
+        number
+    }
+
+    /// Takes a waiting entry out of the queue.
+    pub(super) fn depart(&mut self, index: &mut RoomIndex, number: u32) {
+        self.set_stage(number, Stage::Left);
+        self.counts.left += 1;
+        index.waiting -= 1;
+        if self.phase == Phase::Open
+            && let Some(rank) = index.rank_of(self, number)
+        {
+            index.departed.leave(rank);
+        }
+    }
+
     fn end_pass(
         &mut self,
         context: Context,

@@ -1,17 +1,25 @@
 //! Indexes over a room's state. They are not in snapshots: a restore rebuilds them, and the invariant check
 //! compares them with a recount.
 
+use std::collections::BTreeMap;
+
 use grid_core::{ShardedMap, Timestamp};
 
+use super::control::Transfer;
 use super::departures::DepartedRanks;
+use super::lottery::{self, Pseudonym};
 use super::messages::Phase;
 use super::state::{Room, Stage};
-use crate::ids::UserId;
+use crate::ids::{EventId, UserId};
 
 #[derive(Debug, Default)]
 pub(super) struct RoomIndex {
-    /// The number of each user's newest entry.
+    /// The number of the entry that each user got last, unless it was transferred since.
     pub(super) numbers: ShardedMap<UserId, u32>,
+    /// How often each user has joined, for those who have joined again.
+    pub(super) rejoins: BTreeMap<UserId, u8>,
+    /// By the number of a transferred entry: the user who joined, and how many transfers there were.
+    pub(super) transferred: BTreeMap<u32, (UserId, u8)>,
     /// By number: the rank of an early entry. Filled when the room opens.
     pub(super) ranks: Vec<u32>,
     /// Filled when the room opens.
@@ -27,14 +35,51 @@ impl RoomIndex {
     /// Builds the index of a room. The caller sets `due` and the pace.
     pub(super) fn new(room: &Room) -> Self {
         let mut index = Self::default();
+        let transfers = &room.control.extras.transfers;
+        let mut first_holders = BTreeMap::new();
+        for transfer in transfers.iter() {
+            first_holders
+                .entry(transfer.number)
+                .or_insert(transfer.from);
+        }
+        let mut transfers = transfers.iter().peekable();
         for (number, entry) in (0..).zip(room.entries.iter()) {
-            index.numbers.insert(entry.user, number);
+            index.add(*first_holders.get(&number).unwrap_or(&entry.user), number);
             index.waiting += u32::from(entry.stage == Stage::Waiting);
+            while let Some(transfer) = transfers.next_if(|it| it.entries == number + 1) {
+                index.transfer(transfer);
+            }
         }
         if room.phase == Phase::Open {
             index.open(room);
         }
         index
+    }
+
+    pub(super) fn add(&mut self, user: UserId, number: u32) {
+        if self.numbers.insert(user, number).is_some() {
+            let joins = self.rejoins.entry(user).or_insert(1);
+            *joins = joins.saturating_add(1);
+        }
+    }
+
+    pub(super) fn transfer(&mut self, transfer: &Transfer) {
+        self.numbers.remove(&transfer.from);
+        self.numbers.insert(transfer.to, transfer.number);
+        let known = self.transferred.entry(transfer.number);
+        let (_, count) = known.or_insert((transfer.from, 0));
+        *count = count.saturating_add(1);
+        // Giving a place away must not make room for another join.
+        let joins = self.rejoins.entry(transfer.from).or_insert(0);
+        *joins = joins.saturating_add(1);
+    }
+
+    /// The entry's name in the published list, which does not change with its holder.
+    pub(super) fn pseudonym(&self, room: &Room, event_id: EventId, number: u32) -> Pseudonym {
+        let first = self.transferred.get(&number).map(|(user, _)| *user);
+        let user = first.or_else(|| Some(room.entry(number)?.user));
+        let user = user.map(|user| user.0).unwrap_or_default();
+        lottery::pseudonym(&room.lottery.salt, event_id.0, user)
     }
 
     /// Indexes the ranks that the lottery has drawn.

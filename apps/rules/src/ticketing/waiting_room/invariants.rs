@@ -26,7 +26,6 @@ impl WaitingRoomSpace {
                 }
                 rooms += 1;
                 room.check().map_err(violation)?;
-                room.check_lottery(*event_id).map_err(violation)?;
                 let sale = box_office
                     .on_sale_status(*event_id)
                     .ok_or_else(|| violation("has no event".to_owned()))?;
@@ -37,6 +36,7 @@ impl WaitingRoomSpace {
                 index
                     .check_equals(&RoomIndex::new(room))
                     .map_err(violation)?;
+                room.check_lottery(index, *event_id).map_err(violation)?;
                 let due = room.next_due(index, &sale);
                 if due != index.due {
                     return Err(violation(format!("is due at {:?}, not {due:?}", index.due)));
@@ -140,20 +140,15 @@ impl Room {
     }
 
     /// Checks that the order follows from the published values.
-    fn check_lottery(&self, event_id: EventId) -> Result<(), String> {
+    fn check_lottery(&self, index: &RoomIndex, event_id: EventId) -> Result<(), String> {
         let lottery = &self.lottery;
         let early = match self.phase {
             Phase::Gathering => self.entries.len(),
             _ => lottery.early as usize,
         };
-        let digest = self
-            .entries
-            .iter()
-            .take(early)
-            .fold(LIST_DIGEST_START, |digest, entry| {
-                let name = lottery::pseudonym(&lottery.salt, event_id.0, entry.user.0);
-                lottery::append_to_digest(&digest, &name)
-            });
+        let digest = (0..early as u32).fold(LIST_DIGEST_START, |digest, number| {
+            lottery::append_to_digest(&digest, &index.pseudonym(self, event_id, number))
+        });
         if digest != lottery.list_digest {
             return Err("the list's digest is not that of the list".to_owned());
         }
@@ -180,6 +175,8 @@ impl RoomIndex {
     fn check_equals(&self, recounted: &Self) -> Result<(), String> {
         let parts = [
             ("numbers", self.numbers == recounted.numbers),
+            ("rejoins", self.rejoins == recounted.rejoins),
+            ("transferred", self.transferred == recounted.transferred),
             ("ranks", self.ranks == recounted.ranks),
             ("gone", self.departed == recounted.departed),
             ("waiting", self.waiting == recounted.waiting),

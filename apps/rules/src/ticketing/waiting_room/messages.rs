@@ -25,6 +25,10 @@ pub const ADMISSION_INTERVAL_MS: u64 = 250;
 pub const BATCH_MAX: u32 = 1_000;
 /// Ranks that [`Marker::gone`] counts together.
 pub const DEPARTURE_CHUNK_RANKS: u32 = 256;
+/// How often one buyer may join a room, so that nobody fills it by leaving and joining again.
+pub const JOINS_PER_BUYER_MAX: u8 = 10;
+/// How often one place may change its holder.
+pub const TRANSFERS_PER_PLACE_MAX: u8 = 20;
 /// The most rows of one answer to [`Query::Order`], and users of one [`Query::Places`].
 pub const ROWS_MAX: usize = 1_000;
 
@@ -110,6 +114,8 @@ pub enum Reply {
         phase: Phase,
         is_paused: bool,
     },
+    /// The user has no place until they confirm an email address. Since [`crate::LEVEL_FAIR_ON_SALE`].
+    Unconfirmed,
 }
 
 /// Why a command was rejected. Each maps to one stable code of the client protocol.
@@ -142,6 +148,11 @@ pub enum Rejection {
     /// The event is archived. Returned by the unit from [`crate::LEVEL_ARCHIVING`] on.
     #[error("the event is over")]
     EventOver,
+    /// This and the next variant exist since [`crate::LEVEL_FAIR_ON_SALE`].
+    #[error("the event is cancelled")]
+    EventCancelled,
+    #[error("the sale has ended")]
+    OffSale,
 }
 
 /// The phase of a waiting room.
@@ -222,6 +233,34 @@ pub enum Change {
         by: UserId,
         rate_per_minute: u32,
     },
+    /// No seat is on sale, so nobody is admitted. This and the following variants exist since [`crate::LEVEL_FAIR_ON_SALE`].
+    Halted {
+        event_id: EventId,
+    },
+    Continued {
+        event_id: EventId,
+    },
+    /// All open passes have a new end, because their holders could not buy.
+    PassesRenewed {
+        event_id: EventId,
+        expires_at: Timestamp,
+    },
+    DrawMoved {
+        event_id: EventId,
+        opens_at: Timestamp,
+    },
+    /// An entry that counts as left, until its user confirms an email address and gets `Joined` with the same number.
+    Reserved {
+        event_id: EventId,
+        user: UserId,
+        number: u32,
+    },
+    Transferred {
+        event_id: EventId,
+        number: u32,
+        from: UserId,
+        to: UserId,
+    },
 }
 
 /// Why a pass ended before its expiry.
@@ -246,7 +285,13 @@ impl Change {
             | Self::PassEnded { event_id, .. }
             | Self::Paused { event_id, .. }
             | Self::Resumed { event_id, .. }
-            | Self::RateChanged { event_id, .. } => *event_id,
+            | Self::RateChanged { event_id, .. }
+            | Self::Halted { event_id }
+            | Self::Continued { event_id }
+            | Self::PassesRenewed { event_id, .. }
+            | Self::DrawMoved { event_id, .. }
+            | Self::Reserved { event_id, .. }
+            | Self::Transferred { event_id, .. } => *event_id,
         }
     }
 }
@@ -267,14 +312,16 @@ pub enum Query {
         after: Option<u32>,
         limit: usize,
     },
-    /// Like `Marker`, for estimating waits: the room has its expected rate, and no `admitted_last_minute`. [`RoomView`] is encoded
-    /// by position, so it cannot get another field. Needs `LEVEL_CHECKOUT_QUEUE`.
+    /// Like `Marker`, for estimating waits: the room has its expected rate and no `admitted_last_minute`, and counts as paused while
+    /// no seat is on sale. [`RoomView`] is encoded by position, so it cannot get another field. Needs `LEVEL_CHECKOUT_QUEUE`.
     ForecastMarker { event_id: EventId },
     /// Like `Places`, with the room as in `ForecastMarker`.
     ForecastPlaces {
         event_id: EventId,
         users: Vec<UserId>,
     },
+    /// Like `ForecastPlaces`, for one entry, whoever holds it. Needs `LEVEL_FAIR_ON_SALE`.
+    Entry { event_id: EventId, number: u32 },
 }
 
 /// An answer to a [`Query`]; `None` where the event has no room.

@@ -17,6 +17,8 @@
 //! A pass is open from admission until its holder buys, returns it, or lets it expire; then the next user is admitted. Seats that
 //! are on hold at that point can still be confirmed.
 //!
+//! The room admits only while seats are on sale (`halts.rs`). A place can be reserved, and can change its holder (`holders.rs`).
+//!
 //! `lottery.rs` describes the lottery and its threat model. An entry takes 17 bytes in a snapshot, plus 4 for its rank if it is
 //! early, and about 30 more in memory for indexes. Joining, leaving, finding a position and admitting cost at most O(log n);
 //! opening sorts once.
@@ -34,9 +36,12 @@ pub mod lottery;
 
 mod admission;
 mod archival;
+mod control;
 #[doc(hidden)]
 pub(crate) mod departures;
 mod entries;
+mod halts;
+mod holders;
 mod index;
 mod invariants;
 mod pace;

@@ -32,8 +32,7 @@ impl WaitingRoomSpace {
 
     /// The rooms that have no pace, or have users to admit.
     pub(crate) fn needing_pace(&self) -> impl Iterator<Item = EventId> + '_ {
-        let event_ids = self.slots.iter().flat_map(|(_, rooms)| rooms.keys());
-        event_ids.copied().filter(|event_id| {
+        self.event_ids().filter(|event_id| {
             self.room(*event_id).is_some_and(|(room, index)| {
                 index.pace_per_minute.is_none() || (room.is_admitting() && index.waiting > 0)
             })
@@ -58,7 +57,7 @@ impl WaitingRoomSpace {
 
 impl Room {
     pub(super) fn is_admitting(&self) -> bool {
-        self.phase == Phase::Open && !self.is_paused
+        self.phase == Phase::Open && !self.control.is_paused && !self.is_halted()
     }
 
     /// The admissions per minute: the host's rate, or the pace if that is lower. It may be 0.

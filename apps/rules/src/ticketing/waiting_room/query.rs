@@ -3,7 +3,6 @@
 use grid_core::Demand;
 
 use super::index::RoomIndex;
-use super::lottery;
 use super::messages::{
     Answer, DEPARTURE_CHUNK_RANKS, EntryStatus, Marker, OrderRow, PlaceView, Query, ROWS_MAX,
     Revealed, RoomView,
@@ -42,8 +41,8 @@ impl WaitingRoomSpace {
             Some((room, index, box_office.on_sale_status(*event_id)?))
         };
         let view = match query {
-            Query::ForecastMarker { .. } | Query::ForecastPlaces { .. } => Room::forecast,
-            _ => Room::view,
+            Query::Marker { .. } | Query::Places { .. } => Room::view,
+            _ => Room::forecast,
         };
         match query {
             Query::Marker { event_id } | Query::ForecastMarker { event_id } => {
@@ -58,10 +57,17 @@ impl WaitingRoomSpace {
                 Answer::Places(found(event_id).map(|(room, index, sale)| {
                     let place = |user: &UserId| {
                         let number = *index.numbers.get(user)?;
-                        Some(room.place(index, *event_id, number, *user))
+                        Some(room.place(index, *event_id, number))
                     };
                     let places = users.iter().take(ROWS_MAX).map(place).collect();
                     (Box::new(view(room, index, *event_id, &sale)), places)
+                }))
+            }
+            Query::Entry { event_id, number } => {
+                Answer::Places(found(event_id).map(|(room, index, sale)| {
+                    let entry = room.entry(*number);
+                    let place = entry.map(|_| room.place(index, *event_id, *number));
+                    (Box::new(view(room, index, *event_id, &sale)), vec![place])
                 }))
             }
             Query::Order {
@@ -82,7 +88,7 @@ impl Room {
         RoomView {
             event_id,
             phase: self.phase,
-            is_paused: self.is_paused,
+            is_paused: self.control.is_paused,
             opens_at: self.opens_at,
             rate_per_minute: self.rate_per_minute,
             pass_ms: self.pass_ms,
@@ -116,6 +122,7 @@ impl Room {
         let lacks_passes = free_passes < view.waiting && free_passes <= rate.div_ceil(60);
         let observed = view.admitted_last_minute.take().filter(|_| lacks_passes);
         view.rate_per_minute = observed.map_or(rate, |observed| observed.min(rate));
+        view.is_paused |= self.is_halted();
         view
     }
 
@@ -151,13 +158,7 @@ impl Room {
             .collect()
     }
 
-    pub(super) fn place(
-        &self,
-        index: &RoomIndex,
-        event_id: EventId,
-        number: u32,
-        user: UserId,
-    ) -> PlaceView {
+    pub(super) fn place(&self, index: &RoomIndex, event_id: EventId, number: u32) -> PlaceView {
         let rank = index.rank_of(self, number);
         let stage = self.entry(number).map_or(Stage::Left, |entry| entry.stage);
         let standing = match stage {
@@ -179,7 +180,7 @@ impl Room {
         });
         PlaceView {
             number,
-            pseudonym: lottery::pseudonym(&self.lottery.salt, event_id.0, user.0),
+            pseudonym: index.pseudonym(self, event_id, number),
             rank,
             standing,
             ahead,
@@ -197,14 +198,11 @@ impl Room {
             Some(_) => self.lottery.early,
             None => self.entries.len() as u32,
         };
-        let row = |number| {
-            let user = self.entry(number)?.user;
-            Some(OrderRow {
-                number,
-                pseudonym: lottery::pseudonym(&self.lottery.salt, event_id.0, user.0),
-                rank: index.rank_of(self, number),
-            })
+        let row = |number| OrderRow {
+            number,
+            pseudonym: index.pseudonym(self, event_id, number),
+            rank: index.rank_of(self, number),
         };
-        (first..early).take(limit).filter_map(row).collect()
+        (first..early).take(limit).map(row).collect()
     }
 }

@@ -3,6 +3,7 @@
 use grid_core::{CodecError, CowVec, FixedHashMap, Slot, SlotMap, Timestamp};
 use uuid::Uuid;
 
+use super::control::Control;
 use super::index::RoomIndex;
 use super::lottery::{self, LIST_DIGEST_START};
 use super::messages::{
@@ -23,6 +24,7 @@ use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
 /// The logical size of an empty room, and of each user and each batch in it.
 const ROOM_BYTES: u64 = 256;
 const ENTRY_BYTES: u64 = 24;
+const TRANSFER_BYTES: u64 = 48;
 
 /// All waiting rooms of a partition; each lives in the slot of its event.
 ///
@@ -136,7 +138,7 @@ impl WaitingRoomSpace {
             entries_max: new.entries_max,
             rate_per_minute: new.rate_per_minute,
             phase: Phase::Gathering,
-            is_paused: false,
+            control: Control::default(),
             lottery: Lottery {
                 commitment,
                 secret,
@@ -176,7 +178,7 @@ impl WaitingRoomSpace {
     /// When an event's room starts admitting users; `None` if there is no room or admission is paused.
     pub(crate) fn admits_from(&self, event_id: EventId) -> Option<Timestamp> {
         let (room, _) = self.room(event_id)?;
-        (!room.is_paused).then_some(room.opens_at)
+        (!room.control.is_paused).then_some(room.opens_at)
     }
 
     /// Whether a buyer may hold seats of an event: it has no waiting room, or the buyer has a pass.
@@ -298,7 +300,9 @@ impl Domain for WaitingRoomSpace {
             .get(slot)
             .and_then(|rooms| rooms.get(&EventId(entity)));
         room.map_or(0, |room| {
-            ROOM_BYTES + times(room.entries.len() + room.batches.len(), ENTRY_BYTES)
+            ROOM_BYTES
+                + times(room.entries.len() + room.batches.len(), ENTRY_BYTES)
+                + times(room.control.extras.transfers.len(), TRANSFER_BYTES)
         })
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use grid_core::{CowVec, Slot, SlotMap, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::control::Control;
 use super::lottery::{Digest, Entropy, Secret};
 use super::messages::{Counts, Phase};
 use crate::common::slots::Entities;
@@ -25,7 +26,7 @@ pub(super) struct Room {
     pub(super) entries_max: u32,
     pub(super) rate_per_minute: u32,
     pub(super) phase: Phase,
-    pub(super) is_paused: bool,
+    pub(super) control: Control,
     pub(super) lottery: Lottery,
     /// Indexed by entry number.
     pub(super) entries: CowVec<Entry>,
@@ -64,6 +65,7 @@ pub(super) struct Lottery {
 /// A place in a room: 17 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Entry {
+    /// The current holder, who differs from the user who joined if the place was transferred.
     pub(super) user: UserId,
     pub(super) stage: Stage,
 }

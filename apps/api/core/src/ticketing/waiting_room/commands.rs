@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use super::lookup::marker_of;
 use super::pass::{self, PassError};
+use super::places::{self, Claim};
 use super::queues::new_inbox;
 use super::views::{self, phase};
 use crate::calls::context::ContextExt;
@@ -71,13 +72,20 @@ fn parse_hex(text: &str, field: &str) -> Result<[u8; 32], Failure> {
         .map_err(|_| Failure::bad_request(format!("`{field}` must have 64 hexadecimal digits")))
 }
 
-/// Submits a command, which a grid at an older feature level may not know.
 async fn execute(
     context: CallContext<'_>,
     operation: Operation,
     command: waiting_room::Command,
 ) -> Result<Reply, Failure> {
-    let command = Command::WaitingRoom(command);
+    submit(context, operation, Command::WaitingRoom(command)).await
+}
+
+/// Submits a command that a room replies to. A grid at an older feature level may not know it.
+pub(super) async fn submit(
+    context: CallContext<'_>,
+    operation: Operation,
+    command: Command,
+) -> Result<Reply, Failure> {
     match context.grid().execute(operation, command).await {
         Ok(UnitReply::WaitingRoom(Ok(reply))) => Ok(reply),
         Ok(UnitReply::WaitingRoom(Err(rejection))) => Err(refused(&rejection)),
@@ -99,6 +107,10 @@ fn refused(rejection: &Rejection) -> Failure {
         Rejection::RoomFull { .. } => codes::WAITING_ROOM_FULL,
         Rejection::SoldOut => codes::SOLD_OUT,
         Rejection::EventOver => return Failure::refused("event_over", rejection.to_string()),
+        Rejection::EventCancelled => {
+            return Failure::refused("event_cancelled", rejection.to_string());
+        }
+        Rejection::OffSale => codes::ON_SALE_CLOSED,
         Rejection::WrongSecret | Rejection::Invalid(_) => ErrorCode::BadRequest,
     };
     Failure::new(code, rejection.to_string())
@@ -219,17 +231,9 @@ async fn change(
 /// Takes a place, or finds the one that the caller already has.
 async fn join(context: CallContext<'_>, id: Uuid, (): ()) -> Result<QueueView, Failure> {
     let (event_id, user) = (EventId(id), context.by.user());
-    let command = waiting_room::Command::Join { event_id, user };
-    match execute(context, context.on("join_queue", id)?, command).await? {
-        Reply::Joined(place) => {
-            let core = context.shared.core();
-            core.lobby.note_room(event_id);
-            Ok(views::queue(&core.signer, event_id, user, &place, None))
-        }
-        _ => Err(Failure::unexpected(
-            "expected the reply to joining a waiting room",
-        )),
-    }
+    let place = places::claim(context, event_id, Claim::Join).await?;
+    let signer = &context.shared.core().signer;
+    Ok(views::queue(signer, event_id, user, &place, None))
 }
 
 async fn leave(context: CallContext<'_>, id: Uuid, (): ()) -> Result<Empty, Failure> {

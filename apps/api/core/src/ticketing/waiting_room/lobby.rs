@@ -8,6 +8,7 @@ use app_rules::ticketing::waiting_room::{EntryStatus, Marker, Phase, PlaceView, 
 use app_rules::{EventId, UserId};
 use gateway::cache::Cache;
 use gateway::protocol::message;
+use grid_core::Timestamp;
 use parking_lot::Mutex;
 use tickets::TicketSigner;
 
@@ -60,6 +61,8 @@ struct Waiter {
     rank: Option<u32>,
     /// The state and position that were sent last, and when.
     notified: Option<(&'static str, Position, Instant)>,
+    /// The end of the pass that was sent last. A pass is renewed while its holder cannot buy.
+    pass_ends_at: Option<Timestamp>,
     /// Whether the entry's status must be read from the partition.
     is_unknown: bool,
     /// When the partition was last queried about this user.
@@ -92,6 +95,7 @@ impl Lobby {
             mailbox: Arc::clone(mailbox),
             rank: None,
             notified: None,
+            pass_ends_at: None,
             is_unknown: true,
             queried_at: None,
         };
@@ -252,9 +256,14 @@ impl Waiter {
     ) {
         let state = state_of(place, Some(room));
         let position = position(place.ahead, Some(room));
-        if self
-            .notified
-            .is_some_and(|(notified, before, _)| notified == state && before == position)
+        let pass_ends_at = match place.standing {
+            EntryStatus::Admitted { expires_at } => Some(expires_at),
+            _ => None,
+        };
+        if std::mem::replace(&mut self.pass_ends_at, pass_ends_at) == pass_ends_at
+            && self
+                .notified
+                .is_some_and(|(notified, before, _)| notified == state && before == position)
         {
             return;
         }
@@ -307,7 +316,6 @@ impl Waiter {
 #[cfg(test)]
 mod tests {
     use app_rules::ticketing::waiting_room::Counts;
-    use grid_core::Timestamp;
     use serde_json::Value;
     use uuid::Uuid;
 

@@ -7,6 +7,8 @@
 //!                             └─► Mailbox ──► queue_position, admitted
 //! ```
 //!
+//! A crowd of browsers instead polls the [`marker`], which is the same for all, and holds its [`places`] by credentials.
+//!
 //! The event's partition stores the places, so losing a gateway loses none: a user who joins again, on any gateway, gets
 //! the same place. The gateway computes positions from the room's marker and the user's rank. Admission writes nothing.
 //!
@@ -17,11 +19,14 @@
 //! reject other callers without querying it.
 
 pub mod commands;
+mod credential;
 mod lobby;
 mod lookup;
 mod mailbox;
+mod marker;
 mod notifier;
 mod pass;
+pub mod places;
 pub mod queries;
 mod queues;
 mod views;

@@ -1,19 +1,24 @@
 //! Clients' queries for waiting rooms.
 
+use std::time::Instant;
+
+use app_rules::ids::Actor;
 use app_rules::ticketing::waiting_room::{Answer, Query};
-use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
+use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery, UserId};
 use axum::http::Method;
-use gateway::calls::Permission::PublicByDefault;
+use gateway::calls::Permission::{Public, PublicByDefault};
 use gateway::calls::{Call, CallContext, Cost, Positioned};
 use gateway::protocol::page::{Page, Paging};
+use gateway::quotas::Quota;
 use gateway::{Failure, Shared};
 use grid::Read;
 use grid_core::Cursor;
 use uuid::Uuid;
 
 use super::lookup::{marker_of, no_room, query_room, with_forecast};
-use super::views;
+use super::{marker, places, views};
 use crate::calls::context::{ContextExt, check_visible};
+use crate::grid::{AppGrid, Visibility};
 use crate::protocol::waiting::{OrderView, QueueView, RoomStateView};
 use crate::roles::BUYERS;
 use crate::state::CoreExt;
@@ -40,6 +45,13 @@ pub fn calls() -> Vec<Call> {
         )
         .described_as("List the early entries by number, to verify the lottery's order.")
         .rate_cost(Cost::Entries),
+        Call::query("queue_marker", get("/v1/events/{id}/marker"), PublicByDefault, marker::read)
+            .described_as("Get how far an event's queue has advanced, and why it stands still. It is the same for all callers.")
+            .cached(),
+        // A `POST` keeps the credential out of URLs and logs.
+        Call::command("find_place", (Method::POST, "/v1/events/{id}/place/find"), Public, places::find)
+            .body_limit(1 << 10)
+            .quota(Quota::Commands),
     ]
 }
 
@@ -118,4 +130,23 @@ pub(crate) async fn has_room(
         shared.core().lobby.note_room(event_id);
     }
     Ok(exists)
+}
+
+/// Whether an event has a waiting room and is published, as the nearest replica knows it.
+pub async fn has_public_room(
+    grid: &AppGrid,
+    event_id: EventId,
+    deadline: Instant,
+) -> Result<bool, Failure> {
+    let partition = grid.layout.partition_of(event_id.0);
+    let query = UnitQuery::WaitingRoom(Query::Marker { event_id });
+    let response = grid.query_once(partition, query, Read::Stale, deadline);
+    if !matches!(
+        response.await?.0,
+        UnitAnswer::WaitingRoom(Answer::Marker(Some(_)))
+    ) {
+        return Ok(false);
+    }
+    let visitor = (event_id, Actor::new(UserId(Uuid::nil()), false));
+    Ok(grid.visibility(visitor, Read::Stale, deadline).await? == Visibility::Public)
 }
