@@ -1212,7 +1212,7 @@ export type Deed = {
 };
 
 /** The kind of action in an event's activity log. */
-export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled" | "part_refunded" | "invoice_corrected" | "published" | "unpublished" | "refund_reopened";
+export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled" | "part_refunded" | "invoice_corrected" | "published" | "unpublished" | "refund_reopened" | "buyers_removed";
 
 /** The status of a deposit. "not_needed": The sale requires no deposit, or none from this bidder. "asked": The deposit has been requested from the wallet. "paying": The bidder has to pay on the provider's page. "in_wallet": The deposit is held in the wallet. "on_card": The deposit is held on a card. "charged": The deposit was charged, and will be refunded. "failed": The balance was too low, the card was declined, or the bidder did not pay. "returned": The deposit was released, or is being refunded. "forfeited": The auction house keeps all or part of the deposit for an unpaid invoice. "applied": The deposit was counted towards an invoice, and any rest was returned. */
 export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited" | "applied";
@@ -1386,12 +1386,16 @@ export type EditEvent = {
   billing?: EventBilling | null;
   /** Replaces all discount and presale codes. */
   codes?: Array<PriceCode> | null;
+  /** Whether every buyer needs a confirmed email address. All spellings of a mailbox then share one place in the waiting room, and `max_seats_per_buyer`. */
+  confirmed_buyers?: boolean | null;
   /** `false` publishes a draft. `true` unpublishes an event that has no holds and has never sold a seat. */
   draft?: boolean | null;
   /** The ID of the event. */
   event_id: string;
   /** Replaces all price groups. */
   groups?: Array<PriceGroup> | null;
+  /** How many guests of one network address can queue and buy without confirming an email address: at most 100,000, and 1,000 by default. */
+  guests_per_address?: number | null;
   /** How long a hold lasts. */
   hold_seconds?: number | null;
   /** The most seats per buyer, counting held, bought and transferred seats together. */
@@ -1601,6 +1605,12 @@ export type EventOrders = {
   total: number;
 };
 
+/** Where an event's places and seats concentrate. */
+export type EventOrigins = {
+  /** The largest first. */
+  origins: Array<OriginSummary>;
+};
+
 /** A member of an event's staff. */
 export type EventStaff = {
   /** The member's rights. */
@@ -1700,6 +1710,12 @@ export type FindOrders = {
   partial?: boolean;
   /** Words of a name or an email address, a seat label, or the start of an order ID. */
   q?: string;
+};
+
+/** Get the caller's place in a waiting room, or the place of a credential if that is the better one. It needs no login. */
+export type FindPlace = {
+  /** From `take_place`. */
+  credential?: string | null;
 };
 
 /** Find an account to name as a sale's staff or as a seller. For the sale's staff. */
@@ -1811,6 +1827,27 @@ export type FoundOrders = {
   people: Array<BuyerName>;
 };
 
+/** A place in a waiting room, with its credential. */
+export type FoundPlace = {
+  ahead?: number;
+  /** Lets anybody find this place and take it over. Keep it secret. */
+  credential: string;
+  estimate_s?: number;
+  event_id: string;
+  expires_at?: Time;
+  /** The position in the order of joining, from 0. The published list is sorted by it. */
+  number: number;
+  /** Whether the caller holds the place. If not, they get no pass until they take it over with `take_place`. */
+  own: boolean;
+  pass?: string;
+  position?: number;
+  /** The user's name in the published list. */
+  pseudonym: string;
+  /** The position in the order of admission, from 0. */
+  rank?: number;
+  state: QueueState;
+};
+
 /** A gift. It names users by ID only. */
 export type Gift = {
   /** The gift's ID, which is needed to withdraw it. */
@@ -1866,6 +1903,12 @@ export type GroupFigures = {
   takings: Money;
   /** The number of valid tickets. */
   tickets: number;
+};
+
+/** A guest's token, with the field names of an OAuth token response. */
+export type GuestLogin = {
+  access_token: string;
+  expires_in: number;
 };
 
 /** The effect of a hall edit, or of its dry run. */
@@ -2762,6 +2805,8 @@ export type NewEvent = {
   artist?: string;
   billing?: EventBilling | null;
   codes?: Array<PriceCode> | null;
+  /** Whether every buyer needs a confirmed email address, with one place and one seat limit for each mailbox. */
+  confirmed_buyers?: boolean | null;
   currency: string;
   /** Whether the event gets a partition of its own, and nodes of its own while it is busy. Only for managers. */
   dedicated?: boolean;
@@ -2769,6 +2814,8 @@ export type NewEvent = {
   draft?: boolean;
   /** Prices by group. */
   groups?: Array<PriceGroup> | null;
+  /** How many guests of one network address can queue and buy without confirming an email address. 1,000 by default. */
+  guests_per_address?: number | null;
   hold_seconds?: number | null;
   max_seats_per_buyer: number;
   name: string;
@@ -3191,6 +3238,45 @@ export type OrderTicket = {
   seat: string;
   /** The ID of the ticket. */
   ticket_id: string;
+};
+
+/** What the buyers of an origin share. "address": An IPv4 address, or the /56 of an IPv6 address. "mailbox": An email address with its aliases. */
+export type OriginKind = "address" | "mailbox";
+
+/** What a removal has ended. */
+export type OriginRemoved = {
+  /** Whether the call reached its limit of 500 places and holds, and must be repeated. */
+  has_more: boolean;
+  /** Places and passes in the waiting room. */
+  places: number;
+  /** The seats of the holds. Those whose payment a bank has promised stay on hold. */
+  seats: number;
+};
+
+/** The buyers from one network address or mailbox. */
+export type OriginSummary = {
+  /** How many user IDs are counted. */
+  buyers: number;
+  /** Seats on hold. */
+  held: number;
+  /** What the buyers share. */
+  kind: OriginKind;
+  /** A hash that is different for each event, and does not reveal the address. */
+  origin_id: string;
+  /** Places and passes in the waiting room. */
+  places: number;
+  /** Whether the staff has removed the address, so that its guests must confirm an email address. */
+  removed?: boolean;
+  /** Valid tickets that these buyers own or have transferred. */
+  sold: number;
+  /** Further guests of the address, who have a reserved place and have not confirmed an email address. */
+  unconfirmed: number;
+};
+
+/** List the 50 network addresses and mailboxes that have the most places and seats of an event. */
+export type OriginsQuery = {
+  /** The ID of the event. */
+  event_id: string;
 };
 
 /** How an auction ended. */
@@ -3914,6 +4000,43 @@ export type QueueEntry = {
   rank?: number;
 };
 
+/** How far an event's queue has advanced. */
+export type QueueMarker = {
+  /** The lottery's commitment. */
+  commitment: string;
+  /** The number of entries in the draw, once it was made. */
+  early: number;
+  /** For each chunk of 256 ranks, from that of `next_rank` on: how many have left. Trailing zeros are omitted. */
+  gone: Array<number>;
+  /** The event's name. */
+  name: string;
+  /** The first rank that has not been admitted. */
+  next_rank: number;
+  /** When the state `gathering` or `not_started` ends, if that is known. */
+  opens_at?: Time;
+  pass_seconds: number;
+  /** How many more passes can be open now. */
+  passes_free: number;
+  passes_open_max: number;
+  /** Whether a presale code holds seats now, without a pass. */
+  presale: boolean;
+  /** The expected admissions per minute. */
+  rate_per_minute: number;
+  /** The lottery's seed, once the order is drawn. */
+  seed?: string;
+  starts_at: Time;
+  state: QueueMotion;
+  /** The time zone in which to show the event's times. */
+  time_zone?: string;
+  /** Seats that are free or on hold. */
+  unsold: number;
+  venue: string;
+  waiting: number;
+};
+
+/** Whether a queue moves, or the first reason why it does not. "cancelled": The event is cancelled. "ended": The on-sale has ended. "sold_out": Every seat is sold. Returned tickets let the queue move again. "stopped": The organiser has stopped the on-sale, and may continue it. "not_started": The on-sale has not started. "gathering": The order is not drawn yet, so the time of joining does not matter. "sealed": The draw waits for the organiser's secret. "paused": The organiser has paused admission. "payments": The payment provider takes no more checkouts. "seats_held": All unsold seats are on hold. "moving": Users are being admitted. */
+export type QueueMotion = "cancelled" | "ended" | "sold_out" | "stopped" | "not_started" | "gathering" | "sealed" | "paused" | "payments" | "seats_held" | "moving";
+
 /** A user's place in a waiting room, with a pass while they are admitted. */
 export type QueuePlace = {
   ahead?: number;
@@ -4275,6 +4398,14 @@ export type RegisterToBid = {
 
 export type Released = {
   released: number;
+};
+
+/** Remove the places and holds of all buyers from one network address or mailbox. Tickets stay valid. The guests of an address must then confirm an email address, if the grid sends email. */
+export type RemoveOrigin = {
+  /** The ID of the event. */
+  event_id: string;
+  /** From `event_origins`. */
+  origin_id: string;
 };
 
 /** Get a new access token for a session. */
@@ -5208,6 +5339,8 @@ export type ShowCard = {
   draft?: boolean;
   /** The hall's version, which each edit of the hall increments. Use it to request the layout. */
   hall_version: number;
+  /** Whether the event has a code with which seats can be held before the on-sale starts. */
+  has_presale?: boolean;
   /** The minimum age, in years. */
   least_age?: number;
   /** How many seats are held back or taken out. Sections count them as `held`. */
@@ -5279,12 +5412,16 @@ export type ShowTerms = {
   billing: EventBilling;
   /** Whether the organiser has closed the on-sale. It stays closed when the event is moved. */
   closed_by_hand?: boolean;
+  /** Whether every buyer needs a confirmed email address. */
+  confirmed_buyers?: boolean;
   /** Whether the event is an unpublished draft, which only its host and staff see. */
   draft?: boolean;
   /** The ID of the event. */
   event_id: string;
   /** Prices by group. */
   groups: Array<PriceGroup>;
+  /** How many guests of one network address can queue and buy without confirming an email address, if that was set. */
+  guests_per_address?: number;
   /** When the on-sale ends, if that was set explicitly or the on-sale was closed by hand. */
   off_sale_at?: string;
   /** Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder. */
@@ -5720,6 +5857,22 @@ export type TakeGift = {
   decline?: boolean;
   /** The text after `/gift#` in the link. */
   link: string;
+};
+
+/** Join an event's waiting room, or take over the place of a credential. A caller without a login becomes a guest. */
+export type TakePlace = {
+  /** The response of the site's CAPTCHA, if a new guest needs one. */
+  captcha?: string | null;
+  /** The credential of the place to take over. The caller gives up any other place. */
+  credential?: string | null;
+};
+
+/** A place, or the need to confirm an email address first. */
+export type TakenPlace = {
+  /** The login of a new guest. */
+  login?: GuestLogin;
+  /** Absent if the caller must confirm an email address, and then call again. */
+  place?: FoundPlace;
 };
 
 /** The party that remits a tax. "seller": The seller gets the tax with the proceeds, and the invoice names the seller. "house": The auction house keeps the tax in its tax account. */
@@ -6202,7 +6355,7 @@ export type Whom = Recipient;
 export type Why = AssignmentReason;
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "checkout_queue_full" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "wallet_not_empty" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "checkout_queue_full" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "wallet_not_empty" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "command_skipped" | "entity_suspended" | "email_confirmation_needed" | "too_many_buyers" | "mailbox_has_place" | "too_many_joins" | "place_in_use" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused" | "version_conflict" | "lease_lost" | "invalid_entry" | "space_full" | "index_needed" | "captcha_required";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
@@ -6327,6 +6480,7 @@ export interface Calls {
   event_figures: { sent: AskEventFigures; answer: EventFigures };
   event_office: { sent: AskOffice; answer: OfficeWithPeople };
   event_orders: { sent: AskOrders; answer: EventOrders };
+  event_origins: { sent: OriginsQuery; answer: EventOrigins };
   events: { sent: AskEvents; answer: {
   /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
   is_partial?: boolean;
@@ -6341,6 +6495,11 @@ export interface Calls {
   find_event_staff: { sent: FindStaff; answer: BuyerName };
   find_lots: { sent: FindLots; answer: FoundLots };
   find_orders: { sent: FindOrders; answer: FoundOrders };
+  find_place: { sent: {
+  /** From `take_place`. */
+  credential?: string | null;
+  event_id: string;
+}; answer: FoundPlace };
   find_sale_user: { sent: FindSaleUser; answer: NamedUser };
   follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
@@ -6478,6 +6637,9 @@ export interface Calls {
   postpone_sale: { sent: PostponeSale; answer: SaleHead };
   promoter_draws: { sent: AskDraws; answer: PromoterDraws };
   publish_sale: { sent: PublishSale; answer: SaleHead };
+  queue_marker: { sent: {
+  event_id: string;
+}; answer: QueueMarker };
   queue_place: { sent: {
   event_id: string;
 }; answer: QueuePlace };
@@ -6500,6 +6662,7 @@ export interface Calls {
   event_id: string;
   hold_id: string;
 }; answer: Released };
+  remove_origin: { sent: RemoveOrigin; answer: OriginRemoved };
   renew_login: { sent: RenewLogin; answer: Entered };
   renew_recovery_codes: { sent: RenewRecoveryCodes; answer: RecoveryCodes };
   reputation: { sent: undefined; answer: Reputation };
@@ -6576,6 +6739,13 @@ export interface Calls {
   start_totp: { sent: StartTotp; answer: TotpEnrolment };
   statement: { sent: StatementQuery; answer: StatementPage };
   take_gift: { sent: TakeGift; answer: Gift };
+  take_place: { sent: {
+  /** The response of the site's CAPTCHA, if a new guest needs one. */
+  captcha?: string | null;
+  /** The credential of the place to take over. The caller gives up any other place. */
+  credential?: string | null;
+  event_id: string;
+}; answer: TakenPlace };
   ticket_invoice: { sent: AskTicketInvoice; answer: TicketInvoice };
   tickets: { sent: {
   /** The `next` value of the previous page. */

@@ -484,6 +484,10 @@ export interface Login {
   pays_here?: boolean;
   /** Whether buyers must provide an email address for the receipt before they pay. */
   needs_mail?: boolean;
+  /** Whether the grid sends email. */
+  sends_mail?: boolean;
+  /** Whether events can ask buyers to confirm an email address. */
+  limits_buyers?: boolean;
   /** The supported phone wallet formats, as paths below `/v1/me/tickets/{ticket_id}/`. */
   passes?: ("pkpass" | "google-wallet")[];
   /** Wallet features that are disabled on this grid. */

@@ -12,6 +12,7 @@ use futures_util::future::BoxFuture;
 use gateway::{Failure, Gateway};
 use uuid::Uuid;
 
+use crate::accounts::captcha::{Captcha, CaptchaSettings};
 use crate::state::StateExt;
 use crate::ticketing::documents::google::EventPublisher;
 use crate::ticketing::documents::mails::{self, MailContent};
@@ -34,6 +35,25 @@ pub trait GatewayExt: Borrow<Gateway> {
     fn set_payments(&self, setup: PaymentSetup) {
         // Only the first call counts: the providers do not change at run time.
         let _ = self.borrow().shared().core().payments.set(setup);
+    }
+
+    /// Tells the gateway that the grid sends email, so that buyers can be asked to confirm an address.
+    fn enable_mail(&self) {
+        self.borrow().shared().core().origins.enable_mail();
+    }
+
+    /// Requires a CAPTCHA of new guests.
+    ///
+    /// # Errors
+    /// If a URL is unsafe, or the secret cannot be read.
+    fn set_captcha(&self, settings: &CaptchaSettings) -> std::io::Result<()> {
+        let _ = self
+            .borrow()
+            .shared()
+            .state()
+            .captcha
+            .set(Captcha::new(settings)?);
+        Ok(())
     }
 
     /// Sets the function that registers events with Google Wallet, which keeps the wallet links short.

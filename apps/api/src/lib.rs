@@ -26,6 +26,7 @@ pub use app_api_core::payments::providers::{AffectedPayments, PaymentSetup, Prov
 pub use app_api_core::purchases::PurchaseAttempt;
 pub use app_api_core::topics::replay::{EventReplay, MissingCreation};
 
+pub use accounts::captcha::CaptchaSettings;
 pub use accounts::keys::push_key;
 pub use application::application;
 pub use calls::CALLS;

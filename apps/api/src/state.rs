@@ -1,11 +1,13 @@
 //! The state that the applications' rarely used calls keep in a gateway.
 
 use std::fmt::Debug;
+use std::sync::OnceLock;
 
 use gateway::application::Setup;
 use gateway::{Failure, Shared};
 use metrics::Counter;
 
+use crate::accounts::captcha::Captcha;
 use crate::accounts::handles::HandleKey;
 use crate::accounts::hashing::Hashing;
 use crate::accounts::login_batching::LoginBatching;
@@ -19,6 +21,7 @@ use crate::ticketing::documents::google::GoogleWallet;
 #[derive(Debug)]
 pub(crate) struct AppState {
     pub(crate) logins: Logins,
+    pub(crate) captcha: OnceLock<Captcha>,
     pub(crate) statuses: StatusCache,
     pub(crate) google: GoogleWallet,
     /// Derives IDs from email addresses by a keyed hash, so that the addresses need not be stored.
@@ -40,6 +43,7 @@ impl AppState {
         let scanned = |outcome| metrics::counter!("gateway_doors_total", "outcome" => outcome);
         Self {
             logins: Logins::new(setup.mode, &setup.settings.identity, setup.ticket_key),
+            captcha: OnceLock::new(),
             statuses: StatusCache::new(STATUSES_CACHED_MAX),
             google: GoogleWallet::default(),
             mailboxes: Mailboxes::new(setup.ticket_key.first()),

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use app_api::CaptchaSettings;
 use app_providers::LimitSettings;
 use gateway::auth::unit_claims::UNIT_CLAIMS_KEY;
 use grid_config::{ConfigError, Settings};
@@ -9,12 +10,13 @@ use serde::Deserialize;
 use serde_json::Value;
 
 /// The keys of [`AppSettings`]: whole sections, or dotted keys within the sections of [`Settings`].
-const KEYS: &[&str] = &["payments.limits"];
+const KEYS: &[&str] = &["captcha", "payments.limits"];
 
 /// Nested as in the file, beside the platform's key. Each struct inside needs `default` and `deny_unknown_fields`.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct AppSettings {
+    pub(crate) captcha: Option<CaptchaSettings>,
     pub(crate) payments: AppPaymentSettings,
 }
 

@@ -45,7 +45,7 @@ pub(crate) struct ReturnLink {
 }
 
 /// A guest's token, with the field names of an OAuth token response.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, schemars::JsonSchema)]
 pub(crate) struct GuestLogin {
     access_token: String,
     expires_in: u64,

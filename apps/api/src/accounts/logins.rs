@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use app_api_core::roles::BUYER;
 use app_rules::UserId;
+use gateway::auth::Role;
 use gateway::auth::identity::now_s;
 use gateway::auth::tokens::issuers::TokenIssuers;
-use gateway::auth::{Role, random};
 use gateway::{ErrorCode, Failure, Mode};
 use grid_config::{IdentitySettings, KeyRing};
 use uuid::Uuid;
@@ -69,12 +69,16 @@ impl Logins {
         guests.ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
     }
 
-    /// Draws a user ID for a new guest.
+    pub(crate) fn has_guests(&self) -> bool {
+        self.guests.is_some()
+    }
+
+    /// Makes a user ID for a new guest from unguessable bits.
     ///
     /// # Errors
     /// `forbidden` if guests may not buy.
-    pub(crate) fn new_guest_id(&self) -> Result<Uuid, Failure> {
-        Ok(self.guests()?.user_id(random()?))
+    pub(crate) fn guest_id(&self, bits: u128) -> Result<Uuid, Failure> {
+        Ok(self.guests()?.user_id(bits))
     }
 
     /// Issues a buyer's login for a new guest, or for a returning guest who has entered their code.

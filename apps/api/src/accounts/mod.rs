@@ -12,6 +12,7 @@
 //! An interrupted operation leaves at worst a handle that its owner's account does not list. Such a handle gives no
 //! access: its owner can repeat the operation, and the next user who presents a code for that address takes it over.
 
+pub(crate) mod captcha;
 mod changes;
 mod codes;
 mod consent;

@@ -4,18 +4,20 @@ use std::sync::Arc;
 
 use app_api_core::CoreExt;
 use app_api_core::payments::features;
-use app_rules::UserId;
+use app_rules::{LEVEL_FAIR_ON_SALE, UserId};
 use axum::Router;
 use axum::extract::State;
+use axum::http::request::Parts;
 use axum::http::{HeaderValue, header};
 use axum::routing::{get, post};
 use gateway::Shared;
 use gateway::auth::login::Login;
-use gateway::connection::http::{HttpResult, created, ok};
-use serde::Serialize;
+use gateway::auth::random;
+use gateway::connection::http::{Body, HttpResult, caller_or_guest, created, ok};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::guest_access;
+use super::{captcha, guest_access};
 use crate::state::StateExt;
 
 pub(crate) fn routes() -> Router<Arc<Shared>> {
@@ -45,6 +47,12 @@ struct LoginOptions<'a> {
     /// Whether paying needs an email address for the receipt.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_mail: bool,
+    /// Whether the grid sends email.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    sends_mail: bool,
+    /// Whether events can ask buyers to confirm an email address.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    limits_buyers: bool,
     /// The phone wallets that tickets can be added to.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     passes: Vec<&'static str>,
@@ -80,12 +88,15 @@ async fn login(State(shared): State<Arc<Shared>>) -> HttpResult {
             url: url.to_owned(),
         }),
     });
+    let sends_mail = shared.core().origins.sends_mail();
     let mut response = ok(&LoginOptions {
         login: shared.identity.login(),
         accounts,
         push_key: logins.push_key.clone(),
         pays_here: payments.is_some(),
         needs_mail: payments.is_some_and(|payments| payments.needs_mail),
+        sends_mail,
+        limits_buyers: sends_mail && shared.grid.client.feature_level() >= LEVEL_FAIR_ON_SALE,
         passes: shared.core().issuer.passes(),
         not_offered: features::not_offered(&shared),
     })?;
@@ -99,11 +110,26 @@ async fn login(State(shared): State<Arc<Shared>>) -> HttpResult {
     Ok(response)
 }
 
+#[derive(Deserialize, schemars::JsonSchema)]
+pub(crate) struct NewGuest {
+    captcha: Option<String>,
+}
+
 /// Issues a login for a new guest, whose user ID is in a partition that answers.
-async fn guest(State(shared): State<Arc<Shared>>) -> HttpResult {
+async fn guest(State(shared): State<Arc<Shared>>, request: Parts, body: Body) -> HttpResult {
+    if shared.state().captcha.get().is_some() {
+        // Released clients send no body. The rejection says what to send.
+        let response = body.json::<NewGuest>().await.ok().and_then(|it| it.captcha);
+        captcha::check(
+            &shared,
+            &caller_or_guest(&shared, &request),
+            response.as_deref(),
+        )
+        .await?;
+    }
     let user = shared
         .app_grid()
-        .place(|| shared.logins().new_guest_id())
+        .place(|| shared.logins().guest_id(random()?))
         .await?;
     created(&shared.logins().guest_login(UserId(user))?)
 }

@@ -18,17 +18,18 @@ use gateway::{spaces, units};
 use crate::accounts::{self, gifts, notifications, profiles};
 use crate::auctions::{import, live, office, saleroom, video};
 use crate::payments::wallets;
-use crate::ticketing::{orders, plans, shows};
+use crate::ticketing::{orders, places, plans, shows};
 use crate::{archive, desk, management};
 
 /// The calls whose author is recorded, by standard name, with the fields that name their target.
-const DESTRUCTIVE: [(&str, &[&str]); 7] = [
+const DESTRUCTIVE: [(&str, &[&str]); 8] = [
     ("cancel_event", &["event_id"]),
     ("cancel_auction", &[]),
     ("cancel_sale", &["sale_id"]),
     ("forget_person", &["user"]),
     ("return_tickets", &["event_id", "order_id"]),
     ("refund_order", &["event_id", "order_id"]),
+    ("remove_origin", &["event_id", "origin_id"]),
     ("refund_request", &["event_id", "request_id"]),
 ];
 
@@ -57,6 +58,7 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
         live::calls(),
         video::calls(),
         shows::calls(),
+        places::calls(),
         plans::calls(),
         management::calls(),
         units::calls(),
@@ -80,6 +82,7 @@ pub(crate) fn domain_codes() -> Vec<&'static str> {
         &app_rules::domains::REJECTION_CODES,
         &units::CODES,
         &spaces::CODES,
+        &[accounts::captcha::CAPTCHA_REQUIRED],
     ]
     .concat()
 }

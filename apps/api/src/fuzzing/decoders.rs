@@ -29,6 +29,7 @@ use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use crate::accounts::guest_access::Returning;
+use crate::accounts::routes::NewGuest;
 use crate::admin::ended::Archive;
 use crate::auctions::import;
 use crate::auctions::terms::{new_auction, new_item};
@@ -57,7 +58,7 @@ fn parse<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<(), Failure> 
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
-pub(crate) const BODIES: [(&str, Decoder); 40] = [
+pub(crate) const BODIES: [(&str, Decoder); 41] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Strictness::TyposAnd(misplaced_term))?;
         drop(new_item(Uuid::nil(), body));
@@ -102,6 +103,7 @@ pub(crate) const BODIES: [(&str, Decoder); 40] = [
     ("edit_hall", parse::<ChangeHall>),
     ("set_artist", parse::<SetArtist>),
     ("grant", parse::<Grant>),
+    ("new_guest", parse::<NewGuest>),
     ("returning", parse::<Returning>),
     ("access_code", parse::<ShowAccessCode>),
     ("device", parse::<Device>),

@@ -178,6 +178,8 @@ pub(super) async fn add_date(
         codes: Some(office.codes),
         billing: Some(terms.billing),
         staff: Some(terms.staff),
+        guests_per_address: terms.guests_per_address,
+        confirmed_buyers: terms.confirmed_buyers.then_some(true),
         ..EditEvent::of(event_id)
     };
     let supports_schedules = context::supports_schedules(context);

@@ -24,7 +24,7 @@ use uuid::Uuid;
 
 use super::calendar::Start;
 use super::terms::{first_edit, new_event};
-use super::{large_halls, ownership, schedule, zones};
+use super::{large_halls, ownership, places, schedule, zones};
 
 pub(crate) fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
@@ -114,6 +114,7 @@ pub(crate) async fn create(
         if keep_years.is_some() && grid.client.feature_level() < LEVEL_REPAIRS {
             return Err(Failure::needs_upgrade("`billing.keep_years`"));
         }
+        places::check_limits(context, edit)?;
         // Validated first, so that a rejected edit leaves no half-made event.
         edit.check_as_first_edit(&event, grid.client.feature_level())
             .map_err(|rejection| calls::refused(rejection.into()))?;

@@ -10,6 +10,7 @@ mod large_halls;
 pub(crate) mod order_search;
 pub(crate) mod orders;
 pub(crate) mod ownership;
+pub(crate) mod places;
 pub(crate) mod plans;
 mod schedule;
 pub(crate) mod shows;

@@ -61,6 +61,7 @@ pub(crate) async fn edit_event(
         let current = office(context, edit.event_id, Some(Right::Edit)).await?;
         check_references(context, about, Some(&current)).await?;
     }
+    super::places::check_limits(context, &edit)?;
     schedule::check_edit(context, &edit).await?;
     forward(context, edit.into()).await
 }

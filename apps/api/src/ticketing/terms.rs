@@ -50,6 +50,8 @@ pub(crate) fn first_edit(event_id: Uuid, body: &mut EventBody) -> Option<EditEve
         groups: body.groups.take(),
         codes: body.codes.take(),
         billing: body.billing.take(),
+        guests_per_address: body.guests_per_address,
+        confirmed_buyers: body.confirmed_buyers,
         ..nothing.clone()
     };
     (edit != nothing).then_some(edit)

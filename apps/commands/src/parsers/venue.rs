@@ -34,6 +34,8 @@ const EVENT_FIELDS: &[&str] = &[
     "phases",
     "groups",
     "codes",
+    "guests_per_address",
+    "confirmed_buyers",
     "billing",
 ];
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use app_api::{EventPublisher, GatewayExt as _};
+use app_api::{CaptchaSettings, EventPublisher, GatewayExt as _};
 use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
 use app_sql::purchases::{self, Purchase};
 use cli_platform::commands::server::extension::{ServerExtension, ServerKind};
@@ -29,6 +29,7 @@ use payment_providers::{configure_payments, for_gateway};
 struct Services {
     /// Only a standalone gateway may lack them.
     providers: Option<Providers>,
+    captcha: Option<CaptchaSettings>,
 }
 
 pub(crate) fn prepare(
@@ -37,7 +38,7 @@ pub(crate) fn prepare(
     app_settings: &Value,
 ) -> anyhow::Result<Box<dyn ServerExtension>> {
     // The pattern is exhaustive, so that a new setting cannot be forgotten here.
-    let AppSettings { payments } = AppSettings::deserialize(app_settings)?;
+    let AppSettings { captcha, payments } = AppSettings::deserialize(app_settings)?;
     // Before the gateway starts, because its first response must already name the payment providers.
     let providers = match kind {
         ServerKind::Node => Some(Providers::new(&settings.payments).map_err(|error| {
@@ -46,7 +47,7 @@ pub(crate) fn prepare(
         ServerKind::StandaloneGateway => for_gateway(&settings.payments),
     };
     let providers = providers.map(|providers| providers.with_limits(&payments.limits));
-    Ok(Box::new(Services { providers }))
+    Ok(Box::new(Services { providers, captcha }))
 }
 
 impl ServerExtension for Services {
@@ -55,6 +56,13 @@ impl ServerExtension for Services {
     }
 
     fn configure(&self, gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
+        if let Some(captcha) = &self.captcha {
+            let set = gateway.set_captcha(captcha);
+            set.map_err(|error| Failure::Usage(error.to_string()))?;
+        }
+        if settings.mail.server_url.is_some() {
+            gateway.enable_mail();
+        }
         enable_wallet_registration(gateway);
         configure_payments(gateway, &settings.payments, self.providers.clone())
     }

@@ -19,7 +19,13 @@ use cases::Case;
 use driver::Driver;
 
 /// Units and spaces have byte limits of their own, which the tests of their host fill. Video keys are signed, and never stored.
-const WITHOUT_CASE: [&str; 3] = ["unit_command", "video_key", "check_video_key"];
+/// Mode `trusted` counts no network addresses, so there is no origin to remove.
+const WITHOUT_CASE: [&str; 4] = [
+    "unit_command",
+    "video_key",
+    "check_video_key",
+    "remove_origin",
+];
 
 #[test]
 fn every_command_has_a_case() {

@@ -165,7 +165,7 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
         (MailKind::RequestAnswered, ..) => "/requests".to_owned(),
         (MailKind::GiftAccepted | MailKind::GiftReturned, _, None) => "/wallets".to_owned(),
         (MailKind::HoldEnding | MailKind::HeldSeatsRemoved, _, Some(event_id)) => {
-            format!("/event/{event_id}")
+            format!("/event/{event_id}?shop")
         }
         (_, Some(id), None) => page_of_lots(id, mail),
         _ => page("orders"),

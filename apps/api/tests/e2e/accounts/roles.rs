@@ -278,7 +278,8 @@ impl EntityIds<'_> {
             "find_event_staff" => json!({ "who": UNKNOWN_ID }),
             "sell_at_counter" => json!({"wish": {"quantity": 1}, "way": "terminal"}),
             "move_ticket" => json!({"ticket_id": self.ticket, "seat": "A-1-1", "to": "A-1-2"}),
-            "event_office" | "event_figures" | "find_orders" => json!({}),
+            "event_office" | "event_figures" | "event_origins" | "find_orders" => json!({}),
+            "remove_origin" => json!({ "origin_id": UNKNOWN_ID }),
             "retry_refunds" | "send_tickets" => json!({"order_id": self.order}),
             "settle_refund" => json!({"order_id": self.order, "refund_id": UNKNOWN_ID}),
             "refund_order" => {

@@ -253,6 +253,12 @@ impl ApiTester<'_> {
         self.request(Method::GET, queue, &[&id], by(2), 200).await;
         self.request(Method::DELETE, queue, &[&id], by(2), 200)
             .await;
+        let place = "/v1/events/{id}/place";
+        let taken = self.post(place, &[&id], with(3, json!({}))).await;
+        let credential = json!({"credential": taken["place"]["credential"]});
+        self.post(&format!("{place}/find"), &[&id], with(4, credential))
+            .await;
+        self.get("/v1/events/{id}/marker", &[&id]).await;
         self.get(room, &[&id]).await;
         self.get("/v1/events/{id}/waiting-room/order", &[&id]).await;
 

@@ -1,6 +1,6 @@
 //! An event from its seating plan to an invoice, over [HTTP and WebSocket](super::both).
 
-use app_api::CALLS;
+use app_api::{CALLS, GatewayExt as _};
 use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -122,6 +122,26 @@ impl Scenario<'_> {
         assert_eq!(dates["shows"].as_array().map(Vec::len), Some(2));
     }
 
+    /// Mode `trusted` counts only mailboxes, and the clerk has one.
+    async fn remove_a_buyer(&mut self, clerk: Uuid) {
+        let gateway = self.api.grid.gateway.as_ref().expect("it runs");
+        gateway.enable_mail();
+        let confirmed = |is_required| json!({"confirmed_buyers": is_required});
+        self.request(HOST, "edit_event", confirmed(true)).await;
+        let holds = format!("/v1/events/{}/holds", self.event);
+        self.api
+            .grid
+            .post(&holds, clerk, json!({"quantity": 1}))
+            .await;
+        let listed = self.request(HOST, "event_origins", json!({})).await;
+        let origin = json!({"origin_id": listed["origins"][0]["origin_id"]});
+        assert_eq!(
+            self.request(HOST, "remove_origin", origin).await["seats"],
+            1
+        );
+        self.request(HOST, "edit_event", confirmed(false)).await;
+    }
+
     async fn selling(&mut self) {
         let event = self.event.clone();
         let (holds, ids) = ("/v1/events/{id}/holds", [event.as_str()]);
@@ -192,6 +212,7 @@ async fn an_event_is_run_as_described() {
         event: String::new(),
     };
     scenario.set_up_event(clerk).await;
+    scenario.remove_a_buyer(clerk).await;
     scenario.selling().await;
     let missed: Vec<_> = messages()
         .filter(|name| !scenario.checker.seen.contains(*name))

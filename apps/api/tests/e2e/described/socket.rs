@@ -227,6 +227,11 @@ impl SchemaChecker {
                           "pass": admitted["data"]["pass"], "key": "h"});
         let held = self.send(&mut second, hold).await;
         assert_eq!(held["type"], "reply", "{held}");
+        for name in ["take_place", "find_place", "queue_marker"] {
+            let message = json!({"type": name, "data": {"event_id": event}});
+            let reply = self.send(&mut grid.connect(person(3)).await, message).await;
+            assert_eq!(reply["type"], "reply", "{reply}");
+        }
     }
 
     /// Every HTTP route is also a message, with the path parameters in its `data`.

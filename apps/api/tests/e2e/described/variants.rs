@@ -18,10 +18,11 @@ const FRESH_SECRETS: [&str; 4] = [
     "video_key",
 ];
 /// The other commands that store nothing.
-const READ_ONLY: [&str; 5] = [
+const READ_ONLY: [&str; 6] = [
     "read_plan",
     "read_lots",
     "find_event_staff",
+    "find_place",
     "find_sale_user",
     "check_video_key",
 ];
