@@ -35,6 +35,7 @@ function showForm(shown) {
   }
   show(at("ways"), shown !== "proof-form");
   show(at("other-ways"), shown !== "proof-form");
+  show(at("guest"), shown !== "proof-form");
   at("way-in").ariaPressed = String(shown === "in-form");
   at("way-new").ariaPressed = String(shown === "new-form");
   const isNew = shown === "new-form" || (shown === "proof-form" && asked?.purpose === "register");

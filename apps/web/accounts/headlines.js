@@ -82,7 +82,7 @@ function addressOf(page, { about = "", event_id: eventId = "", lot, invoice, sta
   if (lot && page !== "/bids") {
     return lotAddress(about, lot);
   }
-  return { "/auction/": page + about, "/selling/": page + about, "/catalogue/": catalogueAddress(about), "/event/": page + eventId }[page] ?? page;
+  return { "/auction/": page + about, "/selling/": page + about, "/catalogue/": catalogueAddress(about), "/event/": `${page}${eventId}?shop` }[page] ?? page;
 }
 
 /** Cache by event ID, so that each name is fetched once. @type {Map<string, Promise<string>>} */

@@ -18,11 +18,9 @@ import { bearer, Spacegrid, SpacegridError, trusted } from "../../../client/npm/
 import { claimsOf, LoginFailed, OpenId } from "./openid.js";
 import { emptyPocket } from "../ticketing/shop/pocket.js";
 import { leaveNothing, successor } from "./renewal.js";
+import { ACCOUNT_AS, PAYER_AS, SESSION_AS, storedSession, VISITOR_AS } from "./storedlogin.js";
 import { device, forgetTexts, store, stored, tab } from "../common/storage.js";
 
-const VISITOR_AS = "spacegrid.visitor";
-const SESSION_AS = "spacegrid.session";
-const ACCOUNT_AS = "spacegrid.account";
 const RETURN_AS = "spacegrid.return";
 const NAME_CHARS_MAX = 40;
 /** A token is renewed this long before its end, or at half its life where that is later. */
@@ -64,7 +62,7 @@ export function becomeStranger() {
 // ---- logins
 
 /** Null for a guest. @type {Session | null} */
-let session = stored(tab, SESSION_AS) ?? stored(device, ACCOUNT_AS);
+let session = storedSession();
 /** @type {Promise<void> | null} */
 let renewing = null;
 /** While the gateway is asked to end the login: the connection may say that it has ended before the answer comes. */
@@ -168,8 +166,16 @@ export function forget() {
     forgetTexts();
     store(device, ACCOUNT_AS, null);
   }
+  if (stored(device, PAYER_AS)?.token === session?.token) {
+    store(device, PAYER_AS, null);
+  }
   session = null;
   store(tab, SESSION_AS, null);
+}
+
+/** Shares a guest's login with this browser's other tabs, because a bank's app may return to a new one. */
+export function keepOnDevice() {
+  store(device, PAYER_AS, session);
 }
 
 /** How long a session needs no renewal. @param {Session} session */
@@ -332,7 +338,7 @@ function followOtherTabs() {
 addEventListener("storage", ({ key }) => key === ACCOUNT_AS && followOtherTabs());
 // A page that the browser kept for its back button has heard nothing meanwhile.
 addEventListener("pageshow", ({ persisted }) => {
-  if (persisted && stored(tab, SESSION_AS) === null && userOf(stored(device, ACCOUNT_AS)) !== userOf(session)) {
+  if (persisted && stored(tab, SESSION_AS) === null && userOf(storedSession()) !== userOf(session)) {
     location.reload();
   }
 });

@@ -1,9 +1,10 @@
 /** The login form, with every way that the site offers. The login page and the login dialog share it. */
 /** @import { OpenId, Tokens } from "./openid.js" */
+/** @import { Widget } from "./captcha.js" */
 /** @import { Login } from "../../../client/npm/spacegrid.js" */
 import { offerAccounts } from "./entrance.js";
 import { attempt, filled, onSubmit } from "./forms.js";
-import { start } from "./identity.js";
+import { goToLogin, start } from "./identity.js";
 import { t } from "../common/language.js";
 import { LoginFailed } from "./openid.js";
 import { at, codeOf, show } from "../common/page.js";
@@ -21,6 +22,26 @@ export async function startChecked(tokens) {
     tried.close();
   }
   start(tokens);
+}
+
+/** @param {PageClient} anonymous @param {() => void} onDone */
+async function logInAsGuest(anonymous, onDone) {
+  try {
+    start(await anonymous.post("/v1/guests", {}));
+  } catch (error) {
+    if (codeOf(error) !== "captcha_required") {
+      throw error;
+    }
+    if (at("guest").closest("dialog")) {
+      // A modal dialog would cover the provider's puzzle.
+      goToLogin();
+      return;
+    }
+    const { solveCaptcha } = await import("./captcha.js");
+    const captcha = await solveCaptcha(/** @type {{detail: Widget}} */ (error).detail, at("guest-part"));
+    start(await anonymous.post("/v1/guests", { captcha }));
+  }
+  onDone();
 }
 
 /** @param {Login} login */
@@ -43,12 +64,17 @@ export function offerLogin(login, provider, onDone) {
     at("provider").addEventListener("click", () => attempt(message, () => provider.begin()));
   }
   show(at("provider-part"), Boolean(provider));
-  at("guest").addEventListener("click", () => attempt(message, () => anonymous.post("/v1/guests", {}).then(start).then(onDone)));
+  at("guest").addEventListener("click", () => attempt(message, () => logInAsGuest(anonymous, onDone)));
   show(at("guest-part"), login.guests_may_buy ?? false);
   onSubmit(at("token-form"), message, () => startChecked({ access_token: filled(at("token"), t("Please paste a token.")) }).then(onDone));
-  // Staff, such as those at the door, may have a token even if the site offers other ways.
-  show(at("token-part"), login.mode !== "trusted");
+  // Staff, such as those at the door, may have a token even if the site offers other ways. They use the login page.
+  const isOnlyWay = !provider && !login.accounts && !login.guests_may_buy;
+  const isForBuyers = at("token-part").closest("dialog") !== null;
+  show(at("token-part"), login.mode !== "trusted" && (isOnlyWay || !isForBuyers));
   at("token-part").toggleAttribute("open", !provider && !login.accounts);
+  if (isForBuyers) {
+    at("login-text").after(at("guest-part"));
+  }
   at("login-text").textContent = welcome(login);
   if (login.accounts) {
     offerAccounts(login.accounts, welcome(login), onDone);

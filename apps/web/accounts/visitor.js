@@ -46,7 +46,7 @@ async function isStranger() {
 async function showVisitor() {
   const [name, isNobody, couldLogIn] = [await visitorName(), await isStranger(), await offersAccounts()];
   const button = at("visitor");
-  button.textContent = isNobody ? t("Log in") : name || (hasLogin() ? t("Account") : t("Your name"));
+  button.textContent = isNobody ? t("Log in") : name || (isPassing() ? t("Guest") : hasLogin() ? t("Account") : t("Your name"));
   button.ariaLabel = !isNobody && name ? t("Account: {name}", { name }) : null;
   button.ariaHasPopup = isNobody || hasAccount() ? null : "dialog";
   show(button, true);

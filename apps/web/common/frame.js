@@ -2,9 +2,10 @@
 /** @import { OwnRequest, OwnRequestChanged } from "../../../client/npm/calls.js" */
 import { startBell } from "../accounts/bell.js";
 import { grid, overhearOwn, watchOwn } from "./client.js";
-import { at, make, show } from "./elements.js";
+import { at, show } from "./elements.js";
 import { description, hasAccount, hasLogin, hasRole, isKnown, isPassing, onSession, ownName } from "../accounts/identity.js";
-import { chooseLanguage, language, languages, t } from "./language.js";
+import { chooseLanguage, t } from "./language.js";
+import { offerLanguages } from "./languagepicker.js";
 import { store, stored, tab } from "./storage.js";
 
 /** Timeout for saving the language to the profile before the page reloads. */
@@ -58,13 +59,6 @@ async function speak(tag) {
   location.reload();
 }
 
-/** Labels each language in that language, so that users who cannot read the current page can find theirs. @param {string} tag */
-function languageButton(tag) {
-  const name = new Intl.DisplayNames(tag, { type: "language" }).of(tag) ?? tag;
-  const attributes = { type: "button", lang: tag, "aria-pressed": String(tag === language), click: () => void speak(tag) };
-  return make("button", attributes, name.charAt(0).toLocaleUpperCase(tag) + name.slice(1));
-}
-
 function markWay() {
   const path = location.pathname;
   const list = path.replace(/^\/(event|auction)\/.*/, "/$1s").replace(/^\/artist\/.*/, "/events").replace(/^\/(organiser|sale)\/.*/, "/organiser")
@@ -105,7 +99,7 @@ function showUserControls() {
 
 export function startFrame() {
   markWay();
-  at("frame-languages").append(...languages.map(languageButton));
+  offerLanguages((tag) => void speak(tag));
   overhearOwn({
     onSnapshot: (own) => countAnswers(own.requests ?? []),
     onEvent: (type, data) => type === "own_request_changed" && countAnswers([/** @type {OwnRequestChanged} */ (data).request]),

@@ -44,7 +44,7 @@ function holdRows(holds, isPromised) {
     }
     const count = own.flatMap((hold) => hold.seats).length;
     const held = t("{count} seats reserved until {time}", { count, time: moment(own.map(endOf).sort()[0], grid.serverNow()) });
-    return isPromised ? row("/orders", ["", t("Payment pending")], event.name, held) : row(`/event/${id}`, ["bad", t("Buy now")], event.name, held);
+    return isPromised ? row("/orders", ["", t("Payment pending")], event.name, held) : row(`/event/${id}?shop`, ["bad", t("Buy now")], event.name, held);
   });
 }
 

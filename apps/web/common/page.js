@@ -1,15 +1,17 @@
 /**
- * What all pages begin with, and where they find what they share: the banner about the connection and countdowns are here.
+ * What all pages begin with, and where they find what they share: the banner about the connection is here.
  */
 import { grid } from "./client.js";
+import { serverClock } from "./countdown.js";
 import { announce, at, show } from "./elements.js";
 import { startFrame } from "./frame.js";
 import { onSession } from "../accounts/identity.js";
-import { locale, t } from "./language.js";
+import { t } from "./language.js";
 import { hasIncompleteList, listEvents, overloadEvents } from "./partial.js";
 import { startVisitor } from "../accounts/visitor.js";
 
 export { grid, watchOwn } from "./client.js";
+export { Countdown, duration, spokenDuration } from "./countdown.js";
 export { announce, answerOf, at, make, say, sayForNow, show } from "./elements.js";
 export { countAnswers, houseName, setTitle } from "./frame.js";
 export { codeOf, failureText, isOutcomeUnknown, Said } from "./refusals.js";
@@ -23,66 +25,7 @@ export function idInAddress() {
   return decodeURIComponent(location.pathname.split("/")[2] ?? "");
 }
 
-const DAYS = new Intl.NumberFormat(locale, { style: "unit", unit: "day", unitDisplay: "narrow" });
-const two = (/** @type {number} */ number) => String(number).padStart(2, "0");
-
-/** "2d 03:04:05", "03:04" @param {number} ms */
-export function duration(ms) {
-  const seconds = Math.max(0, Math.ceil(ms / SECOND_MS));
-  const [days, hours, minutes] = [Math.floor(seconds / 86_400), Math.floor(seconds / 3_600) % 24, Math.floor(seconds / 60) % 60];
-  const clock = `${two(minutes)}:${two(seconds % 60)}`;
-  if (days > 0) {
-    return `${DAYS.format(days)} ${two(hours)}:${clock}`;
-  }
-  return hours > 0 ? `${hours}:${clock}` : clock;
-}
-
-/** The same to be read aloud. @param {number} ms */
-export function spokenDuration(ms) {
-  const seconds = Math.max(0, Math.ceil(ms / SECOND_MS));
-  const [unit, count] = seconds < 120 ? ["second", seconds] : ["minute", Math.round(seconds / 60)];
-  return new Intl.NumberFormat(locale, { style: "unit", unit, unitDisplay: "long" }).format(count);
-}
-
-/**
- * Counts down to a moment of the server's clock: `tick(leftMs)` every second and when `at` changes.
- * Says the time left aloud at `marksS` seconds only: every second would drown everything else.
- */
-export class Countdown {
-  /** @param {{tick: (leftMs: number) => void, marksS?: number[], speak?: (leftMs: number) => void}} options */
-  constructor({ tick, marksS = [60, 30, 10], speak = () => {} }) {
-    this.tick = tick;
-    this.marksS = marksS;
-    this.speak = speak;
-    /** @type {number | null} */
-    this.end = null;
-    this.spokenS = Infinity;
-    setInterval(() => this.update(), SECOND_MS / 4);
-  }
-
-  /** RFC 3339 text, or null to stop. @param {string | null} text */
-  set at(text) {
-    const end = text === null ? null : Date.parse(text);
-    if (this.end !== end) {
-      this.end = end;
-      this.spokenS = Infinity;
-      this.update();
-    }
-  }
-
-  update() {
-    if (this.end === null) {
-      return;
-    }
-    const leftMs = this.end - grid.serverNow();
-    this.tick(leftMs);
-    const mark = this.marksS.find((seconds) => leftMs <= seconds * SECOND_MS && leftMs > (seconds - 2) * SECOND_MS);
-    if (mark !== undefined && mark < this.spokenS) {
-      this.spokenS = mark;
-      this.speak(leftMs);
-    }
-  }
-}
+serverClock.now = () => grid.serverNow();
 
 /** Whether what the page shows may be old. */
 let isOld = false;

@@ -6,8 +6,8 @@
 //! [`site`] the files as they are served.
 //!
 //! Invariants: every file has an `ETag` and a content type that browsers may not sniff; a page may use only scripts and styles
-//! from these files, may not be framed, and may reach no other host than the identity provider and, if it shows video, the media
-//! server and external streams; client input never becomes a path on disk.
+//! from these files, may not be framed, and may reach no other host than the identity provider, the CAPTCHA's provider and, if it
+//! shows video, the media server and external streams; client input never becomes a path on disk.
 
 mod bundle;
 mod frame;
@@ -17,6 +17,7 @@ mod site;
 mod styles;
 #[cfg(test)]
 mod tests;
+mod waiting;
 
 use std::sync::Arc;
 
@@ -38,6 +39,9 @@ use frame::Frame;
 use sharing::Sharing;
 use sharing::subject::Subject;
 use site::Site;
+use waiting::PublicRooms;
+
+use crate::state::StateExt;
 
 /// The retry delay after the sitemap could not be generated.
 const SITEMAP_RETRY_MS: u64 = 60_000;
@@ -55,6 +59,18 @@ fn video_policy(provider_origin: Option<&str>, video: Option<&VideoOrigins>) -> 
     content_security_policy(provider_origin.into_iter().chain(server), &more)
 }
 
+/// Adds `sources` to each of these directives of a content security policy.
+fn allowing(policy: HeaderValue, directives: &[&str], sources: &str) -> HeaderValue {
+    let mut text = policy.to_str().unwrap_or_default().to_owned();
+    for directive in directives {
+        match text.find(directive) {
+            Some(at) => text.insert_str(at + directive.len(), &format!(" {sources}")),
+            None => text.extend(["; ", directive, " ", sources]),
+        }
+    }
+    HeaderValue::from_str(&text).unwrap_or(policy)
+}
+
 /// The clerk's console publishes sound.
 const VIDEO_PERMISSIONS: &str =
     "camera=(self), geolocation=(), microphone=(self), payment=(), usb=()";
@@ -65,6 +81,7 @@ pub(crate) struct Pages {
     /// Replaced only while the files are being edited: see [`WebFiles::reread_from_disk`].
     site: Mutex<Arc<Site>>,
     sharing: Sharing,
+    rooms: PublicRooms,
     policy: HeaderValue,
     video_policy: HeaderValue,
 }
@@ -97,6 +114,7 @@ impl Pages {
             site: Mutex::new(Arc::new(Site::new(folder, &frame))),
             frame,
             sharing: Sharing::default(),
+            rooms: PublicRooms::default(),
             policy: content_security_policy(provider_origin, ""),
             video_policy: video_policy(provider_origin, video),
         })
@@ -128,7 +146,8 @@ impl Pages {
 
     /// Serves a page, with its link preview card if one is available in time.
     async fn page(&self, shared: &Shared, main: &str, uri: &Uri, request: &HeaderMap) -> Response {
-        let site = self.site();
+        let is_waiting = self.rooms.is_waiting_page(shared, uri).await;
+        let (site, main) = (self.site(), if is_waiting { waiting::PAGE } else { main });
         let Some(plain) = site.file(main, None) else {
             return file_not_found();
         };
@@ -139,19 +158,29 @@ impl Pages {
         };
         let mut response = self.answer(with_card.as_deref().unwrap_or(plain), request, None);
         let headers = response.headers_mut();
-        if site
-            .pages
-            .iter()
-            .any(|page| page.video && page.main == main)
-        {
-            headers.insert(header::CONTENT_SECURITY_POLICY, self.video_policy.clone());
+        let mut policy = self.policy.clone();
+        if site.pages.iter().any(|it| it.video && it.main == main) {
+            policy = self.video_policy.clone();
             headers.insert(
                 PERMISSIONS_POLICY,
                 HeaderValue::from_static(VIDEO_PERMISSIONS),
             );
         }
-        add_vary(headers, "accept-language");
-        headers.extend(translations_preload(&site, main, request).map(|link| (header::LINK, link)));
+        for (directive, hash) in site.inline_hashes(main) {
+            policy = allowing(policy, &[directive], hash);
+        }
+        if let Some(captcha) = shared.state().captcha.get() {
+            let directives = ["script-src", "style-src", "connect-src", "frame-src"];
+            policy = allowing(policy, &directives, &captcha.sources);
+        }
+        headers.insert(header::CONTENT_SECURITY_POLICY, policy);
+        if is_waiting {
+            headers.insert(header::CACHE_CONTROL, waiting::CACHING);
+        } else {
+            add_vary(headers, "accept-language");
+            let preload = translations_preload(&site, main, request);
+            headers.extend(preload.map(|link| (header::LINK, link)));
+        }
         response
     }
 

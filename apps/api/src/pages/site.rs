@@ -8,10 +8,13 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use gateway::WebFiles;
 use gateway::pages::file::File;
 use gateway::pages::folder::CONSOLE;
+use ring::digest::{SHA256, digest};
 use serde::Deserialize;
 
 use super::bundle::bundle;
@@ -26,6 +29,12 @@ const ENGLISH: &str = "languages/en.json";
 /// The path prefix of a script's lazily loaded chunks, as in `later/event.js/seatmap.js`.
 const CHUNK_PREFIX: &str = "later/";
 
+/// The placeholders in a page's content, and the files that fill them.
+pub(super) const FRAGMENTS: [(&str, &str); 2] = [
+    ("{{login_form}}", "loginform.html"),
+    ("{{queue}}", "queue.html"),
+];
+
 /// An entry of `pages.json`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -39,8 +48,14 @@ pub(super) struct Page {
     /// Whether it may reach the media server and external streams, and use the microphone.
     #[serde(default)]
     pub(super) video: bool,
+    /// Whether `main` is a whole document with its script and styles inside, so that one request loads it.
+    #[serde(default)]
+    pub(super) inline: bool,
     #[serde(skip)]
     files: OnceLock<Files>,
+    /// The directives and hashes by which a content security policy allows the inline script and styles.
+    #[serde(skip)]
+    hashes: OnceLock<[(&'static str, String); 2]>,
 }
 
 impl Page {
@@ -128,6 +143,12 @@ impl Site {
         own.or_else(|| self.files.0.get(name))
     }
 
+    /// Empty unless the page is inline and has been built.
+    pub(super) fn inline_hashes(&self, main: &str) -> &[(&'static str, String)] {
+        let page = self.pages.iter().find(|page| page.main == main);
+        page.and_then(|page| page.hashes.get()).map_or(&[], |it| it)
+    }
+
     /// The URL of a page's translations for a language such as `de`, if that language exists.
     pub(super) fn sentences_address(&self, main: &str, tag: &str) -> Option<String> {
         let (name, owner) = (
@@ -150,12 +171,14 @@ impl Site {
     }
 
     fn build(&self, page: &Page) -> Files {
-        let login_form = self.folder.text("loginform.html");
-        let main = self
-            .folder
-            .text(&page.main)
-            .replace("{{login_form}}", login_form);
-        let (shell, main) = (self.folder.text("shell.html"), main.as_str());
+        let mut main = self.folder.text(&page.main).to_owned();
+        for (placeholder, name) in FRAGMENTS {
+            main = main.replace(placeholder, self.folder.text(name));
+        }
+        let (shell, main) = match page.inline {
+            true => (main.as_str(), ""),
+            false => (self.folder.text("shell.html"), main.as_str()),
+        };
         let (mut files, owner) = (Files::default(), format!("{}_", page.name()));
         let read = |name: &str| self.folder.text(name);
         let joined = bundle(&page.script, &read);
@@ -179,18 +202,35 @@ impl Site {
         let english = self.languages().get(ENGLISH).map(|all| used_keys.of(all));
         let style = SelectorNames::of(scripts().chain([shell, main])).rules_of(&self.style);
 
+        let (style, script) = if page.inline {
+            let hashes = [
+                ("style-src", source_hash(&style)),
+                ("script-src", source_hash(&script)),
+            ];
+            let _ = page.hashes.set(hashes);
+            (style, script)
+        } else {
+            let style = files.add(&owner, STYLE, style.into());
+            (style, files.add("", &page.script, script.into()))
+        };
+
         let mut placeholders = self.placeholders.clone();
         placeholders.extend([
             ("title", page.title.clone()),
             ("languages", languages),
             ("english", escaped(english.as_deref().unwrap_or("{}"))),
-            ("style", files.add(&owner, STYLE, style.into())),
-            ("script", files.add("", &page.script, script.into())),
+            ("style", style),
+            ("script", script),
             ("main", main.to_owned()),
         ]);
         files.add("", &page.main, filled(shell, &placeholders).into());
         files
     }
+}
+
+fn source_hash(text: &str) -> String {
+    let hash = STANDARD.encode(digest(&SHA256, text.as_bytes()));
+    format!("'sha256-{hash}'")
 }
 
 /// Substitutes each `{{place}}` in the shell. A line whose placeholder has no value is omitted.

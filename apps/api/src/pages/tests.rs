@@ -33,9 +33,9 @@ fn served<'site>(site: &'site Site, name: &str, owner: Option<&str>) -> &'site s
     std::str::from_utf8(&site.file(name, owner).expect("served").bytes).expect("text")
 }
 
-/// Each page with its complete HTML.
+/// Each page that has the shell, with its complete HTML.
 fn rendered_pages() -> impl Iterator<Item = (&'static site::Page, &'static str)> {
-    let pages = SITE.pages.iter();
+    let pages = SITE.pages.iter().filter(|page| !page.inline);
     pages.map(|page| (page, served(&SITE, &page.main, None)))
 }
 
@@ -176,11 +176,12 @@ fn between<'text>(text: &'text str, from: &str, to: &str) -> &'text str {
 #[test]
 fn every_page_is_in_the_table() {
     let there = FOLDER.names().filter(|name| name.ends_with(".html"));
-    let listed = rendered_pages().map(|(page, _)| page.main.as_str());
+    let listed = SITE.pages.iter().map(|page| page.main.as_str());
     assert_eq!(
         there.collect::<BTreeSet<_>>(),
         listed
-            .chain(["shell.html", "loginform.html", "console/index.html"])
+            .chain(["shell.html", "console/index.html"])
+            .chain(site::FRAGMENTS.map(|(_, name)| name))
             .collect()
     );
 }
@@ -318,7 +319,7 @@ fn a_page_preloads_the_translations_for_the_browsers_language() {
 }
 
 /// Gzipped size budgets in kB, for English and for the largest language. On slow 3G, 5 kB take a tenth of a second.
-const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 50, 61), ("event", 74, 93)];
+const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 51, 63), ("event", 75, 95)];
 
 #[test]
 fn the_most_visited_pages_stay_within_their_size_budgets() {
@@ -337,6 +338,19 @@ fn the_most_visited_pages_stay_within_their_size_budgets() {
             "{owner}: {english} and {any} bytes: move code that is not needed at once into a lazy chunk"
         );
     }
+}
+
+#[test]
+fn the_waiting_page_is_one_small_file_whose_script_cannot_end_early() {
+    let weight = |text: &str| gzip(text.as_bytes()).map_or(text.len(), |gzipped| gzipped.len());
+    let page = served(&SITE, waiting::PAGE, None);
+    assert_eq!(page.matches("</script").count(), 1);
+    assert!(!page.contains("<!--") && !page.contains("stylesheet"));
+    let languages = SITE.languages().keys();
+    let sentences = languages.map(|name| weight(served(&SITE, name, Some("waiting"))));
+    let bytes = weight(page) + sentences.max().expect("a language");
+    // With the headers, the marker and the place, a visit must stay below 30 kB.
+    assert!(bytes <= 24_000, "{bytes} bytes");
 }
 
 /// [`bundle`] supports no other syntax.

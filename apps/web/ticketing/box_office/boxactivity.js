@@ -29,6 +29,7 @@ const DEEDS = {
   refund_reopened: t("Manual refund reversed"),
   part_refunded: t("Partial refund"),
   invoice_corrected: t("Invoice corrected"),
+  buyers_removed: t("Queue positions and reservations removed"),
   published: t("Event published"),
   unpublished: t("Event reverted to draft"),
 };

@@ -3,7 +3,7 @@
 /** @import { CheckoutQueue } from "../../../../client/npm/calls.js" */
 import { paceNote, queueFigures, readQueue } from "./boxqueue.js";
 import { done, eventId, figure, number, redraw, stand, tell, trying } from "./boxstand.js";
-import { checkDraw, sealOf } from "../shop/draw.js";
+import { checkDraw, sealOf } from "../queue/draw.js";
 import { beside, folded, textField, timeField, wholeField } from "../../common/fields.js";
 import { t } from "../../common/language.js";
 import { at, grid, make } from "../../common/page.js";
@@ -85,7 +85,7 @@ async function run(step) {
 
 /** @param {Room} room */
 async function check({ commitment }) {
-  const { people, wrong } = await checkDraw(eventId, { commitment, own: null, onProgress: () => {} });
+  const { people, wrong } = await checkDraw(eventId, { get: (path) => grid.get(path), commitment, own: null, onProgress: () => {} });
   tell(wrong.length > 0 ? "error" : "good", wrong.join(" ") || t("The order of {count} people matches the draw.", { count: people }));
 }
 

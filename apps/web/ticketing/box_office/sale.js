@@ -8,6 +8,7 @@ import { lookAtCounter, startCounter } from "./boxcounter.js";
 import { lookAtFigures } from "./boxfigures.js";
 import { followHall } from "./boxhall.js";
 import { lookAtOrders, startOrders } from "./boxorders.js";
+import { lookAtOrigins } from "./boxorigins.js";
 import { lookAtRoom } from "./boxroom.js";
 import { lookAtRules, startRules } from "./boxrules.js";
 import { lookAtSettlement, startSettlement } from "./boxsettlement.js";
@@ -25,6 +26,7 @@ const TABS = [
   { name: "counter", rights: ["counter"], look: lookAtCounter },
   { name: "settlement", rights: ["figures"], look: lookAtSettlement },
   { name: "room", rights: ["own"], look: lookAtRoom },
+  { name: "origins", rights: ["orders"], look: lookAtOrigins },
   { name: "activity", rights: ["edit", "orders", "refunds"], look: lookAtActivity },
   { name: "rules", rights: ["edit"], look: lookAtRules },
 ];

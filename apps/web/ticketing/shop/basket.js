@@ -73,6 +73,7 @@ export class Basket {
     this.tabs.addEventListener("message", () => this.load());
     /** Whether the grid takes the payment; else the shop does, and gives a reference. */
     this.paysHere = false;
+    this.sendsMail = false;
     /** Whether the form that says who buys what is on the screen. */
     this.isFormSeen = false;
     /** Here before any hold is shown. @type {Till | null} */
@@ -84,6 +85,7 @@ export class Basket {
     description().then(
       (login) => {
         this.paysHere = login.pays_here ?? false;
+        this.sendsMail = login.sends_mail ?? false;
         this.showBuyerHint();
         this.showAll();
       },
@@ -122,7 +124,7 @@ export class Basket {
       at("buyer-mail").readOnly = true;
       at("buyer-hint").textContent = t("This is your account's email address. You can change it in your account.");
     } else if (isPassing()) {
-      at("buyer-hint").textContent = t("Without an account, you need the link in our email to get back to your tickets after closing this tab.");
+      at("buyer-hint").textContent = this.sendsMail ? t("Without an account, you need the link in our email to get back to your tickets after closing this tab.") : t("This site sends no email. Please download your tickets after paying: this browser keeps them only until tomorrow.");
     }
   }
 
@@ -452,6 +454,8 @@ export class Basket {
       tell("good", t("Thank you for your order. Your tickets are below."));
       this.changed();
       at("tickets-title").focus();
+      // A purchase ends the visitor's turn.
+      this.holding.pass && this.onNotAdmitted();
     } catch (error) {
       tell("error", this.refusal(error));
       this.changed();

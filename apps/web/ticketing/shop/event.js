@@ -4,14 +4,16 @@
  */
 /**
  * @import { PhasePrices, SaleRules, Show } from "../../../../client/npm/calls.js"
- * @import { WaitingRoom } from "./queue.js"
+ * @import { WaitingRoom } from "../queue/queue.js"
  * @import { CompactSnapshot, EventDescription, EventLayout, EventSnapshot, SeatMapEvents } from "../../../../client/npm/spacegrid.js"
  */
 import { t } from "../../common/language.js";
 import { askAddress } from "../../desk/about.js";
 import { goToLogin, isPassing, onSession } from "../../accounts/identity.js";
+import { NEW_GUEST_AS, storedSession } from "../../accounts/storedlogin.js";
 import { useLoginDialog } from "../../accounts/visitor.js";
 import { answerOf, at, codeOf, failureText, grid, idInAddress, say, sayForNow, setTitle, show, startPage } from "../../common/page.js";
+import { store, stored, tab } from "../../common/storage.js";
 import { hasEnded, when } from "../../common/times.js";
 import { Basket } from "./basket.js";
 import { BestForm } from "./bestform.js";
@@ -77,14 +79,14 @@ function setPace() {
 
 async function loadQueue() {
   const onChange = () => {
-    basket.admit(!queue?.isClosed, queue?.place?.pass);
+    basket.admit(!queue?.isClosed, queue?.pass);
     show(at("map-closed"), Boolean(queue?.isClosed));
     setPace();
     showTitle();
   };
   try {
-    const { WaitingRoom } = await import("./queue.js");
-    queue ??= new WaitingRoom({ eventId, onChange });
+    const { shopQueue } = await import("../queue/shopqueue.js");
+    queue ??= shopQueue(eventId, onChange);
     await queue.load();
   } catch (error) {
     complain(error);
@@ -115,7 +117,9 @@ function tick() {
     showPrices(pricing.of);
   }
   if (event && !isCancelled) {
-    showSale(event, pricing.phase, drawn !== "" && hall.venue.available === 0);
+    showSale(event, pricing.phase, drawn !== "" && hall.venue.available === 0 && queue?.marker?.state !== "seats_held");
+    // The queue says that the on-sale may continue.
+    show(at("on-sale"), queue?.marker?.state !== "stopped");
     const stage = stageOf(event);
     told?.draft && showBadge(t("Draft"), "");
     show(at("draft"), Boolean(told?.draft));
@@ -283,8 +287,6 @@ function takeSnapshot(data) {
 /** @type {{[Type in keyof SeatMapEvents]?: (data: SeatMapEvents[Type]) => void}} */
 const EVENTS = {
   hold_expired: (data) => basket.holdExpired(data.hold_id),
-  queue_position: (data) => queue?.changed(data),
-  admitted: (data) => queue?.changed({ state: "admitted", ...data }),
 };
 
 startPage();
@@ -306,12 +308,15 @@ onSession(async (what) => {
   } else if (what === "logged_in") {
     basket.showBuyerHint();
     // A new guest has no holds or tickets.
-    isPassing() || void basket.load();
+    if (!isPassing()) {
+      void basket.load();
+      void queue?.load();
+    }
   }
 });
-// Holds and queue positions belong to the guest's user ID, which an existing account does not take over.
+// Holds belong to the guest's user ID, which an existing account does not take over.
 at("frame-login").addEventListener("click", (click) => {
-  if (basket.payable.length > 0 || queue?.isAlive) {
+  if (basket.payable.length > 0) {
     click.stopImmediatePropagation();
     void answerOf(at("finish-dialog")).then((answer) => answer === "leave" && goToLogin());
   }
@@ -328,7 +333,9 @@ at("best-form").addEventListener("submit", (submit) => {
 });
 setInterval(tick, TICK_MS);
 const firstRead = readEvent("?read=stale");
-void basket.load();
+// Each of these lists queries every partition.
+(isPassing() && stored(tab, NEW_GUEST_AS) === storedSession()?.token) || void basket.load();
+store(tab, NEW_GUEST_AS, null);
 grid.watchRules(eventId, {
   onSnapshot: takeRules,
   onEvent: (_, { rules }) => takeRules(rules),

@@ -8,7 +8,7 @@
  */
 import { t } from "../../common/language.js";
 import { show as money } from "../../common/money.js";
-import { answerOf, at, codeOf, grid } from "../../common/page.js";
+import { answerOf, at, codeOf, failureText, grid } from "../../common/page.js";
 import { SeatTaken, SpacegridError } from "../../../../client/npm/spacegrid.js";
 
 /** How often one click is retried with other standing places when another buyer took them first. */
@@ -38,6 +38,10 @@ export class Holding {
     } catch (error) {
       if (!(error instanceof SpacegridError)) {
         throw error;
+      }
+      if (codeOf(error) === "email_confirmation_needed") {
+        const { confirmMail } = await import("../../accounts/mailproof.js");
+        return (await confirmMail((path, body) => grid.post(path, body), failureText)) ? this.take(request, swaps) : null;
       }
       const { total, available = 0 } = /** @type {{total?: Money, available?: number}} */ (error.detail ?? {});
       if (codeOf(error) === "price_changed" && total && request.total) {

@@ -182,7 +182,7 @@ async function tryAgain({ event_id, order_id, total, from_wallet }) {
   const wanted = { event_id, hold_id: order_id, ...(from_wallet ? { from_wallet } : {}) };
   // A hold that belongs to an earlier user ID cannot be paid for with the current one.
   if (!orders.has(order_id) || !(await paymentPage.open(wanted, total))) {
-    location.assign(`/event/${event_id}`);
+    location.assign(`/event/${event_id}?shop`);
   }
 }
 
@@ -404,6 +404,9 @@ async function start() {
   await startUnplugged();
   if (!(await isKnown())) {
     at("events").setAttribute("aria-busy", "false");
+    // A guest's bank may have sent them back in a new tab.
+    const { guests_may_buy: hasGuests, sends_mail: sendsMail } = await description();
+    hasGuests && sendsMail && say(at("said"), "info", t("Did you buy as a guest? Your tickets, and a link to them, are in your confirmation email."));
     return;
   }
   onSession((what) => what === "ended" && stop());

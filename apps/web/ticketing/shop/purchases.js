@@ -50,7 +50,7 @@ const note = (/** @type {string} */ text) => make("span", { class: "hint note" }
 function nextSteps({ event_id, stage, url, pay_until, total }, tryAgain) {
   const until = pay_until ? note(t("Your seats are reserved until {time}.", { time: moment(pay_until, grid.serverNow()) })) : null;
   if (stage === "opening") {
-    return [note(t("Waiting for the payment page")), make("a", { class: "button", href: `/event/${event_id}` }, t("Continue to payment"))];
+    return [note(t("Waiting for the payment page")), make("a", { class: "button", href: `/event/${event_id}?shop` }, t("Continue to payment"))];
   }
   if (stage === "promised") {
     return [note(t("Your bank is still processing the payment. You do not need to do anything.")), until];
@@ -63,7 +63,7 @@ function nextSteps({ event_id, stage, url, pay_until, total }, tryAgain) {
   return [
     make("span", { class: "note" }, t("You have not been charged. Your seats stay reserved so that you can try again:"), " ", make("strong", { class: "time", "data-until": pay_until ?? "" }, "…")),
     make("button", { type: "button", class: "primary", "data-person": "click", click: tryAgain }, t("Try again: order and pay {money}", { money: shown(total) })),
-    make("a", { class: "button", href: `/event/${event_id}` }, t("Change seats")),
+    make("a", { class: "button", href: `/event/${event_id}?shop` }, t("Change seats")),
   ];
 }
 

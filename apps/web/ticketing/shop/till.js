@@ -5,8 +5,8 @@
 /** @import { OrderChanged, Own, Person, Posted } from "../../../../client/npm/calls.js" */
 /** @import { Hold, Money } from "../../../../client/npm/spacegrid.js" */
 import { t } from "../../common/language.js";
-import { at, failureText, grid, say, show, watchOwn } from "../../common/page.js";
-import { isByLink } from "../../accounts/identity.js";
+import { at, failureText, grid, Said, say, show, watchOwn } from "../../common/page.js";
+import { description, isByLink, isPassing, keepOnDevice } from "../../accounts/identity.js";
 import { minorOf, digitsOf, show as money, sum } from "../../common/money.js";
 import { keepBuyer, readPerson, showBuyer } from "../../accounts/buyer.js";
 import { PaymentPage } from "./checkout.js";
@@ -176,10 +176,15 @@ export class Till {
 
   /** Redirects to the payment page. Returns false instead if the total differs from the one shown. */
   async pay() {
-    if (this.buyer) {
-      await keepBuyer(await this.buyer);
-      this.buyer = null;
+    // A guest's login ends with the tab, and a bank's app may return to a new one.
+    if (isPassing() && !(await description()).sends_mail) {
+      keepOnDevice();
+    } else if (isPassing() && at("buyer-mail").value.trim() === "") {
+      at("buyer-mail").focus();
+      throw new Said(t("Please enter your email address, so that we can send you your tickets."));
     }
+    await keepBuyer(await (this.buyer ?? readPerson()));
+    this.buyer = null;
     const [first, ...others] = this.holds.map((hold) => hold.hold_id);
     const share = at("from-wallet").checked ? this.share : null;
     const wanted = {

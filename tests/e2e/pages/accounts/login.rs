@@ -18,7 +18,10 @@ fn set_up_in_token_mode(settings: &str) -> Option<(TempDir, Grid, Browser)> {
 }
 
 /// Like `set_up_in_token_mode`, with further arguments.
-fn set_up_in_token_mode_with(settings: &str, further: &[&str]) -> Option<(TempDir, Grid, Browser)> {
+pub(crate) fn set_up_in_token_mode_with(
+    settings: &str,
+    further: &[&str],
+) -> Option<(TempDir, Grid, Browser)> {
     let program = chromium()?;
     let folder = tempfile::tempdir().expect("temporary directory");
     let config = folder.path().join("grid.toml");
@@ -188,7 +191,7 @@ async fn log_in_and_join_on_the_events_page(grid: &Grid, browser: &Browser, sand
     let event = sale(grid).await;
     let room = format!("/v1/events/{event}/waiting-room");
     offer(grid, &room, json!({"rate_per_minute": 6_000})).await;
-    let address = format!("{}/event/{event}", grid.gateway(0));
+    let address = format!("{}/event/{event}?shop", grid.gateway(0));
     let mut page = browser.page(&address, PHONE).await;
     await_header(&mut page, "Log in").await;
     click(&mut page, "#visitor").await;
@@ -211,6 +214,7 @@ async fn log_in_and_join_on_the_events_page(grid: &Grid, browser: &Browser, sand
     page.until(&has_text("queue-state", "It is your turn"))
         .await;
     page.until("!document.getElementById('bell').hidden").await;
+    page.ignore_errors_for("/place/find");
     page.assert_clean();
 }
 

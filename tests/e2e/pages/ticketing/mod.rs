@@ -6,4 +6,5 @@ pub(crate) mod guest;
 pub(crate) mod organiser;
 pub(crate) mod shop;
 pub(crate) mod tickets;
-pub(crate) mod waiting_room;
+pub(crate) mod waiting_page;
+mod waiting_room;

@@ -1,4 +1,4 @@
-//! The waiting room on an event's page: the pre-queue, the queue, admission, and keeping one's position.
+//! The waiting room in the shop: the pre-queue, the queue, admission, and keeping one's position.
 
 use serde_json::{Value, json};
 
@@ -100,7 +100,7 @@ async fn a_visitor_joins_the_pre_queue_waits_is_admitted_and_buys() {
     };
     let room = json!({"rate_per_minute": 60_000, "opens_at": in_hours(1)});
     let event = sale_with_a_room(&grid, room).await;
-    let address = |gateway: usize| format!("{}/event/{event}", grid.gateway(gateway));
+    let address = |gateway: usize| format!("{}/event/{event}?shop", grid.gateway(gateway));
     let mut phone = browser.page(&address(0), PHONE).await;
     let mut desktop = browser.page(&address(1), DESKTOP).await;
     for (page, name) in [(&mut phone, "phone"), (&mut desktop, "desktop")] {
@@ -146,7 +146,7 @@ async fn a_visitor_joins_the_pre_queue_waits_is_admitted_and_buys() {
             .await;
         page.until(&is_hidden("pass")).await;
         page.screenshot(&format!("queue-{name}-bought.png")).await;
-        page.ignore_errors_for("/queue");
+        page.ignore_errors_for("/place/find");
         page.assert_clean();
     }
     grid.stop().await;
@@ -163,7 +163,7 @@ async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
     for early in 0..30 {
         grid.post(&join, person(early), json!({})).await;
     }
-    let address = format!("{}/event/{event}", grid.gateway(0));
+    let address = format!("{}/event/{event}?shop", grid.gateway(0));
     let mut page = browser.page(&address, PHONE).await;
     arrive(&mut page).await;
     enter_at(&mut page, "queue-join").await;
@@ -182,7 +182,6 @@ async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
     sigkill(grid.node_pid(1));
     page.until(&is_shown("connection")).await;
     page.until(&is_hidden("connection")).await;
-    // The notification arrives only if the new connection has rejoined the room.
     host_command(&grid, &event, "resume", json!({})).await;
     page.until(&has_text("queue-state", "It is your turn"))
         .await;

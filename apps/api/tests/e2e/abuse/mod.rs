@@ -9,6 +9,7 @@ mod messages;
 mod public;
 mod quotas;
 mod requests;
+mod scalpers;
 mod table;
 mod trusted;
 mod wire;

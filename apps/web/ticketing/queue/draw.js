@@ -8,13 +8,12 @@
  */
 /** @import { Page, QueueEntry, WaitingRoom } from "../../../../client/npm/spacegrid.js" */
 import { t } from "../../common/language.js";
-import { grid } from "../../common/page.js";
+import { bytesOf, scoreOf } from "./queueposition.js";
 import { sha256 } from "./sha256.js";
 
 const ROWS_A_PAGE = 1_000;
 
 const text = new TextEncoder();
-const bytesOf = (/** @type {string} */ digits) => Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16));
 const digitsOf = (/** @type {Uint8Array} */ bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 /** @param {string} label @param {...Uint8Array} parts */
 const hash = (label, ...parts) => sha256(text.encode(label), ...parts);
@@ -22,15 +21,8 @@ const hash = (label, ...parts) => sha256(text.encode(label), ...parts);
 /** What is published of a secret before the draw; both in hexadecimal digits. @param {string} secret */
 export const sealOf = (secret) => digitsOf(hash("spacegrid room commitment", bytesOf(secret)));
 
-/** @param {number} number */
-function fourBytes(number) {
-  const bytes = new Uint8Array(4);
-  new DataView(bytes.buffer).setUint32(0, number);
-  return bytes;
-}
-
-/** @param {string} path @param {(count: number) => void} onProgress */
-async function publishedList(path, onProgress) {
+/** @param {(path: string) => Promise<any>} get @param {string} path @param {(count: number) => void} onProgress */
+async function publishedList(get, path, onProgress) {
   /** @type {QueueEntry[]} */
   const rows = [];
   /** @type {string | undefined} */
@@ -38,7 +30,7 @@ async function publishedList(path, onProgress) {
   do {
     const after = next === undefined ? "" : `&after=${next}`;
     /** @type {Page<QueueEntry>} */
-    const page = await grid.get(`${path}/order?limit=${ROWS_A_PAGE}${after}`);
+    const page = await get(`${path}/order?limit=${ROWS_A_PAGE}${after}`);
     rows.push(...page.items);
     onProgress(rows.length);
     next = page.next;
@@ -48,7 +40,7 @@ async function publishedList(path, onProgress) {
 
 /** The numbers of the list in the order that the seed gives. @param {Uint8Array} seed @param {QueueEntry[]} rows */
 function drawn(seed, rows) {
-  const scores = rows.map(({ number }) => ({ number, score: digitsOf(hash("spacegrid room score", seed, fourBytes(number))) }));
+  const scores = rows.map(({ number }) => ({ number, score: digitsOf(scoreOf(seed, number)) }));
   scores.sort((a, b) => (a.score === b.score ? a.number - b.number : a.score < b.score ? -1 : 1));
   return scores.map(({ number }) => number);
 }
@@ -57,13 +49,13 @@ function drawn(seed, rows) {
  * How many took part, and what does not agree, in words for people. `commitment` is the seal as it was seen before the
  * draw; `own` is the visitor's entry if they were early, else null.
  * @param {string} eventId
- * @param {{commitment: string, own: QueueEntry | null, onProgress: (count: number) => void}} options
+ * @param {{get: (path: string) => Promise<any>, commitment: string, own: QueueEntry | null, onProgress: (count: number) => void}} options
  */
-export async function checkDraw(eventId, { commitment, own, onProgress }) {
+export async function checkDraw(eventId, { get, commitment, own, onProgress }) {
   const path = `/v1/events/${eventId}/waiting-room`;
   /** @type {WaitingRoom} */
-  const room = await grid.get(path);
-  const rows = await publishedList(path, onProgress);
+  const room = await get(path);
+  const rows = await publishedList(get, path, onProgress);
   /** @type {string[]} */
   const wrong = [];
   const must = (/** @type {boolean} */ isSo, /** @type {string} */ otherwise) => isSo || wrong.push(otherwise);
