@@ -6,7 +6,7 @@ mod shows;
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use app_rules::{LEVEL_DOMAINS, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
+use app_rules::{LEVEL_DOMAINS, LEVEL_FAIR_ON_SALE, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
 use cli_platform::commands::cluster::members;
 use cli_shared::api::Api;
 use cli_shared::data_dir::DataDir;
@@ -114,6 +114,7 @@ async fn create_events(
     venue["on_sale_at"] = json!(now.timestamp());
     let (days, time) = programme::CONCERT;
     venue["starts_at"] = json!(programme::local_time(&now, days, time)?);
+    fit_to_level(&mut venue, level);
     let event: CreatedEvent = api
         .post("/v1/events", &venue, None)
         .await
@@ -124,11 +125,18 @@ async fn create_events(
     })});
     let returns = api.post::<Value>("/v1/sales/returns", &returns, None);
     optional_part("return policy", level >= LEVEL_ORDERS, returns).await?;
-    let shows = shows::create(api, &now, (concert, &event.event_id));
+    let shows = shows::create(api, &now, (concert, &event.event_id), level);
     let shows = optional_part("shows", level >= LEVEL_HALLS, shows).await;
     // The grid's settings may reject a show, for example for its date. The rest of the demo still works.
     let shows = shows.inspect_err(|error| tracing::warn!("{error:#}"));
     Ok((event, shows.ok().flatten().unwrap_or_default()))
+}
+
+/// Removes the setting that a grid does not know until its upgrade is finished.
+fn fit_to_level(event: &mut Value, level: u16) {
+    if let Some(fields) = event.as_object_mut().filter(|_| level < LEVEL_FAIR_ON_SALE) {
+        fields.remove("guests_per_address");
+    }
 }
 
 /// Creates a part of the demo if the grid's feature level has it, so that `--demo` also starts on the data of an older release.

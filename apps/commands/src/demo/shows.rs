@@ -32,11 +32,13 @@ pub(crate) async fn create(
     api: &Api,
     now: &Zoned,
     (concert, concert_id): (SampleShow, &str),
+    level: u16,
 ) -> anyhow::Result<Vec<Show>> {
     let concert = (concert, Some(concert_id));
-    let others = programme::other_shows(now)?
-        .into_iter()
-        .map(|show| (show, None));
+    let others = programme::other_shows(now)?.into_iter().map(|mut show| {
+        super::fit_to_level(&mut show.event, level);
+        (show, None)
+    });
     let shows = [concert].into_iter().chain(others);
     try_join_all(shows.map(|(show, event_id)| Show::create(api, show, event_id))).await
 }
