@@ -56,6 +56,24 @@ pub(crate) struct CrowdArgs {
     /// The waiting room's admissions a minute; 0 sells without a room
     #[arg(long, value_name = "N", default_value_t = 6_000)]
     room_rate: u32,
+    /// The waiting room draws its order this long after the start [default: it is open from the start]
+    #[arg(long, value_name = "DURATION")]
+    draw_after: Option<SignedDuration>,
+    /// How many guests of one address may buy without confirming an email address [default: the event sets no limit]
+    #[arg(long, value_name = "N")]
+    guests_per_address: Option<u32>,
+    /// Further guests, of a script that arrives first, from ten addresses and without a mailbox
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    script_guests: u32,
+    /// How many of the buyers share one address
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    one_address: u32,
+    /// URL/ADDRESS gives the code that was last emailed to an address
+    #[arg(long, value_name = "URL")]
+    codes: Option<String>,
+    /// Sell nothing: each buyer only loads `/` from this web server, for a comparison of costs
+    #[arg(long, value_name = "URL")]
+    only_page: Option<String>,
     /// The event's limit of seats per buyer, on which the room's number of open passes depends
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(2..))]
     seat_limit: u32,
@@ -112,6 +130,12 @@ pub(super) async fn run(context: &Context, args: &CrowdArgs) -> anyhow::Result<(
         let text = "the buyers log in as guests: give the --identity-key of a grid in mode `token` with `guests_may_buy`";
         return Err(Failure::Usage(text.to_owned()).into());
     }
+    if let Some(url) = &args.only_page {
+        let visit = Visit::parse("[open]\nGET /", Uuid::nil())?;
+        let plan = plan(args, vec![url.clone()], (visit, Behaviour::OnlyPage), 0)?;
+        let report = Box::pin(plan.run(context.output)).await?;
+        return context.output.result(&report, || report.text());
+    }
     let api = context.api()?;
     let fault = match args.kill_busiest_after {
         Some(after) => {
@@ -129,9 +153,10 @@ pub(super) async fn run(context: &Context, args: &CrowdArgs) -> anyhow::Result<(
             None => Ok(()),
         }
     });
-    let selling = futures_util::future::try_join(Box::pin(plan.run(context.output)), kill);
+    let draw = Box::pin(draw(&api, event_id, args.draw_after));
+    let selling = futures_util::future::try_join3(Box::pin(plan.run(context.output)), kill, draw);
     let mut room = Vec::new();
-    let (crowd, ()) = tokio::select! {
+    let (crowd, (), ()) = tokio::select! {
         sold = selling => sold?,
         () = Box::pin(sample_room(&api, event_id, &mut room)), if args.room_rate > 0 => unreachable!("sampling never ends"),
     };
@@ -199,7 +224,6 @@ async fn prepare(
     api: &Api,
     args: &CrowdArgs,
 ) -> anyhow::Result<(Uuid, CrowdPlan)> {
-    let connect_within = Some(positive_duration(args.connect_within, "--connect-within")?);
     let shopping = Shopping {
         has_room: args.room_rate > 0,
         buying_time: positive_duration(args.buying_time, "--buying-time")?,
@@ -222,24 +246,56 @@ async fn prepare(
     let mut body = EventView::read(api, original).await?.copy(&map, 1, true);
     body["hold_seconds"] = json!(HOLD_S);
     body["max_seats_per_buyer"] = json!(args.seat_limit);
+    if let Some(guests) = args.guests_per_address {
+        body["guests_per_address"] = json!(guests);
+    }
     let event_id = create(api, &body).await?;
     if shopping.has_room {
-        let room = json!({"rate_per_minute": args.room_rate, "pass_seconds": PASS_S});
+        // A draw that `draw` holds by hand can count from the start, however long `--stepwise` waits.
+        let opens_at = args
+            .draw_after
+            .map(|_| Timestamp::now() + SignedDuration::from_hours(24));
+        let room = json!({"rate_per_minute": args.room_rate, "pass_seconds": PASS_S, "opens_at": opens_at});
         let path = format!("/v1/events/{event_id}/waiting-room");
         api.post::<Value>(&path, &room, None).await?;
     }
     let mut visit = Visit::parse(&text, event_id)?;
+    if !shopping.has_room {
+        visit = visit.without_room();
+    }
     visit.resolve_files(api.gateways()).await?;
-    let plan = CrowdPlan {
-        gateways: api.gateways().to_vec(),
-        visit,
-        people: args.buyers as usize,
-        seats_on_sale: map.labels.len(),
-        connect_within,
-        behaviour: Behaviour::Shopping(shopping),
-        seed: random_uuid()?.as_u128() as u64,
-    };
+    let behaviour = (visit, Behaviour::Shopping(shopping));
+    let plan = plan(args, api.gateways().to_vec(), behaviour, map.labels.len())?;
     Ok((event_id, plan))
+}
+
+fn plan(
+    args: &CrowdArgs,
+    gateways: Vec<String>,
+    (visit, behaviour): (Visit, Behaviour),
+    seats_on_sale: usize,
+) -> anyhow::Result<CrowdPlan> {
+    Ok(CrowdPlan {
+        gateways,
+        visit,
+        people: args.buyers as usize + args.script_guests as usize,
+        seats_on_sale,
+        connect_within: Some(positive_duration(args.connect_within, "--connect-within")?),
+        behaviour,
+        seed: random_uuid()?.as_u128() as u64,
+        script_guests: args.script_guests as usize,
+        one_address: args.one_address as usize,
+        codes: args.codes.clone(),
+    })
+}
+
+async fn draw(api: &Api, event_id: Uuid, after: Option<SignedDuration>) -> anyhow::Result<()> {
+    if let Some(after) = after {
+        tokio::time::sleep(positive_duration(after, "--draw-after")?).await;
+        let path = format!("/v1/events/{event_id}/waiting-room/open");
+        api.post::<Value>(&path, &json!({}), None).await?;
+    }
+    Ok(())
 }
 
 async fn sample_room(api: &Api, event_id: Uuid, samples: &mut Vec<RoomSample>) {

@@ -320,6 +320,9 @@ impl PaymentsRun<'_> {
                 within: positive_duration(within, "--at-once")?,
             },
             seed: random_uuid()?.as_u128() as u64,
+            script_guests: 0,
+            one_address: 0,
+            codes: None,
         };
         let at_once = crowd.run(self.context.output).await?;
         let settled = self.settle(on_sale.event_id, Instant::now()).await?;

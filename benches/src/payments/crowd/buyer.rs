@@ -1,5 +1,7 @@
 //! What a buyer decides and waits for. The visit says which requests that causes.
 
+mod waiting;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +11,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use uuid::Uuid;
 
 use super::network::Network;
-use super::report::{BuyerOutcome, PAID};
+use super::report::{BuyerOutcome, Group, PAID};
 use super::tab::{Rejection, Tab};
 use super::visit::Action;
 use super::{Behaviour, STEP_TIMEOUT, Shared, Shopping};
@@ -21,10 +23,9 @@ use crate::payments::submit_payment_page;
 const CHOOSING: f64 = 0.1;
 const TYPING: f64 = 0.1;
 const PAYING: f64 = 0.8;
-/// These four are the timers of `event.js` and `checkoutqueue.js`.
-const SLOW_MAP_AFTER: Duration = Duration::from_secs(3);
 /// How long a buyer still waits for the event's page once the others give up.
 const LAST_PAGE_WAIT: Duration = Duration::from_secs(10);
+/// These three are the timers of `checkoutqueue.js`.
 const READ_QUEUE_AFTER: Duration = Duration::from_secs(2);
 const READ_QUEUE_PAUSE_MIN: Duration = Duration::from_secs(4);
 const READ_QUEUE_PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -46,7 +47,7 @@ fn is_rejection(error: &anyhow::Error, code: &str) -> bool {
 }
 
 impl Buyer {
-    pub(super) fn new(shared: Arc<Shared>, gateway: usize, id: Uuid) -> Self {
+    pub(super) fn new(shared: Arc<Shared>, gateway: usize, (id, group): (Uuid, Group)) -> Self {
         let mut tab = Tab::new(Network::new(&shared.endpoints, gateway, id));
         tab.values.insert("buyer", id.simple().to_string());
         Self {
@@ -54,7 +55,10 @@ impl Buyer {
             id,
             tab,
             random: SeededRng::new(id.as_u64_pair().0),
-            outcome: BuyerOutcome::default(),
+            outcome: BuyerOutcome {
+                group,
+                ..BuyerOutcome::default()
+            },
         }
     }
 
@@ -64,6 +68,15 @@ impl Buyer {
         let end = match behaviour {
             // The others would wait for ever for a buyer who has failed.
             Behaviour::AtOnce { seats, within } => self.pay_at_once(place, seats, within).await?,
+            Behaviour::OnlyPage => {
+                self.arrive(place).await?;
+                // The server keeps the connection open, as a gateway does for the next requests.
+                sleep_until(
+                    self.shared.first_arrival + self.shared.plan.connect_within.unwrap_or_default(),
+                )
+                .await;
+                "loaded".to_owned()
+            }
             Behaviour::Shopping(shopping) => match self.shop(place, shopping).await {
                 Ok(end) => end,
                 Err(error) if is_rejection(&error, "sold_out") => "sold_out".to_owned(),
@@ -101,15 +114,16 @@ impl Buyer {
 
     async fn arrive(&mut self, place: f64) -> anyhow::Result<()> {
         let shared = Arc::clone(&self.shared);
-        let arrival = shared.first_arrival
-            + shared
-                .plan
-                .connect_within
-                .unwrap_or_default()
-                .mul_f64(place);
+        let arrival = shared.first_arrival + shared.plan.arrival(self.outcome.group, place);
         sleep_until(arrival).await;
         let _turn = shared.connecting.acquire().await?;
-        self.perform(Action::Open).await?;
+        let has_waiting_page = shared.plan.visit.has_waiting_page();
+        self.perform(if has_waiting_page {
+            Action::WaitingPage
+        } else {
+            Action::Open
+        })
+        .await?;
         self.outcome.connected_at = Some(shared.first_arrival.elapsed());
         self.outcome.connect = Some(arrival.elapsed());
         Ok(())
@@ -158,13 +172,17 @@ impl Buyer {
             return Ok("not_connected".to_owned());
         };
         arrived?;
-        if shopping.has_room {
+        let end = if self.shared.plan.visit.has_waiting_page() {
+            self.wait_on_page(give_up_at).await?
+        } else if shopping.has_room {
             self.perform(Action::SeeRoom).await?;
-        }
-        self.perform(Action::LogIn).await?;
-        if shopping.has_room
-            && let Some(end) = self.wait_in_room(give_up_at).await?
-        {
+            self.perform(Action::LogIn).await?;
+            self.wait_in_shop(give_up_at).await?
+        } else {
+            self.perform(Action::LogIn).await?;
+            None
+        };
+        if let Some(end) = end {
             return Ok(end.to_owned());
         }
         self.think(time.mul_f64(CHOOSING)).await?;
@@ -197,7 +215,8 @@ impl Buyer {
         let Some(url) = page else {
             return Ok("no_page".to_owned());
         };
-        if self.is_among(shopping.leave)
+        if self.outcome.group != Group::Script
+            && self.is_among(shopping.leave)
             && self.shared.first_arrival.elapsed() < shopping.leave_within
         {
             return Ok("left".to_owned());
@@ -210,41 +229,17 @@ impl Buyer {
         self.pay(&url).await
     }
 
-    /// Returns how the visit ended, or `None` once the buyer is admitted.
-    async fn wait_in_room(&mut self, give_up_at: Instant) -> anyhow::Result<Option<&'static str>> {
-        self.perform(Action::Join).await?;
-        let mut joined_on = self.tab.sockets_opened;
-        let mut slow_at = Some(Instant::now() + SLOW_MAP_AFTER);
-        while !self.tab.values.contains_key("pass") {
-            let now = Instant::now();
-            match self.tab.values.get("state").map(String::as_str) {
-                Some("sold_out") => return Ok(Some("sold_out")),
-                // No further update follows.
-                Some("expired") => anyhow::bail!("the pass expired before it arrived"),
-                _ => {}
-            }
-            if slow_at.is_some_and(|at| at <= now) {
-                slow_at = None;
-                self.perform(Action::SlowMap).await?;
-            } else if slow_at.is_none() && give_up_at <= now {
-                return Ok(Some("gave_up"));
-            } else if joined_on != self.tab.sockets_opened {
-                self.perform(Action::Rejoin).await?;
-                joined_on = self.tab.sockets_opened;
-            } else {
-                self.tab.poll(slow_at.unwrap_or(give_up_at)).await?;
-            }
-        }
-        if slow_at.is_none() {
-            self.perform(Action::FastMap).await?;
-        }
-        Ok(None)
-    }
-
     /// Holds two adjacent seats, or else one. Returns false if there is none. The measured time includes the retries.
     async fn hold(&mut self, retry_until: Instant) -> anyhow::Result<bool> {
         let (began, mut action) = (Instant::now(), Action::Hold);
         while let Err(error) = self.perform(action).await {
+            if is_rejection(&error, "email_confirmation_needed") {
+                if self.outcome.group == Group::Script {
+                    return Ok(false);
+                }
+                self.confirm_mail().await?;
+                continue;
+            }
             if action == Action::HoldOne && is_rejection(&error, "waiting_room_required") {
                 return Ok(false);
             }

@@ -5,12 +5,13 @@
 //! payment pages, and the next line lets them pay.
 
 mod buyer;
+mod marker;
 mod network;
 mod report;
 mod tab;
 pub(crate) mod visit;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -21,6 +22,7 @@ use tokio::process::Command;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use uuid::Uuid;
 
 use crate::harness::endpoint::Endpoint;
 use crate::harness::identity;
@@ -29,8 +31,8 @@ use crate::harness::seeded_rng::SeededRng;
 use crate::harness::worker::Worker;
 use crate::output::Output;
 use buyer::Buyer;
-use report::BuyerOutcome;
 pub(crate) use report::CrowdReport;
+use report::{BuyerOutcome, Group};
 use visit::Visit;
 
 /// The most concurrent requests to payment pages. The process's file descriptors are needed for the buyers' connections.
@@ -40,6 +42,9 @@ const SOCKETS_PER_PROCESS_MAX: usize = 8_000;
 const BROWSERS_PER_PROCESS_MAX: usize = 2_500;
 /// The timeout for any step: longer than a hold lasts during a checkout.
 const STEP_TIMEOUT: Duration = Duration::from_secs(1_200);
+/// The script arrives within this time, and the crowd only after it.
+const SCRIPT_LEAD: Duration = Duration::from_secs(5);
+const SCRIPT_ADDRESSES: usize = 10;
 pub(crate) const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -52,6 +57,12 @@ pub(crate) struct CrowdPlan {
     pub(crate) connect_within: Option<Duration>,
     pub(crate) behaviour: Behaviour,
     pub(crate) seed: u64,
+    /// How many of the `people` are the guests of a script with ten addresses and no mailbox.
+    pub(crate) script_guests: usize,
+    /// How many of the others share one address.
+    pub(crate) one_address: usize,
+    /// The URL below which a buyer's email address has the code that was sent to it.
+    pub(crate) codes: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
@@ -62,6 +73,8 @@ pub(crate) enum Behaviour {
         within: Duration,
     },
     Shopping(Shopping),
+    /// Each visitor only loads the first page.
+    OnlyPage,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
@@ -96,14 +109,49 @@ struct Shared {
     paying: Semaphore,
     at_payment_page: mpsc::Sender<()>,
     go: watch::Receiver<Instant>,
+    /// By entry number, once the room has drawn them.
+    ranks: OnceLock<Vec<u32>>,
 }
 
 impl CrowdPlan {
+    /// A buyer's ID, whose last bits select their source address, and their group. The groups have the first addresses.
+    fn identity_of(&self, number: usize, random: Uuid) -> (Uuid, Group) {
+        let at_address =
+            |address: usize| Uuid::from_u128(random.as_u128() >> 32 << 32 | address as u128);
+        let crowd = self.people - self.script_guests;
+        match number.checked_sub(self.script_guests) {
+            None => (at_address(number % SCRIPT_ADDRESSES), Group::Script),
+            // These buyers are spread evenly over the crowd.
+            Some(number) if number * self.one_address % crowd < self.one_address => {
+                (at_address(SCRIPT_ADDRESSES), Group::OneAddress)
+            }
+            Some(_) => (random, Group::Crowd),
+        }
+    }
+
+    /// A buyer's place among the script's guests or in the crowd, from 0 to 1.
+    fn place_of(&self, number: usize) -> f64 {
+        match number.checked_sub(self.script_guests) {
+            None => number as f64 / self.script_guests as f64,
+            Some(number) => number as f64 / (self.people - self.script_guests) as f64,
+        }
+    }
+
+    fn arrival(&self, group: Group, place: f64) -> Duration {
+        let lead = SCRIPT_LEAD * u32::from(self.script_guests > 0);
+        match group {
+            Group::Script => lead.mul_f64(place),
+            _ => lead + self.connect_within.unwrap_or_default().mul_f64(place),
+        }
+    }
+
     pub(crate) async fn run(&self, output: Output) -> anyhow::Result<CrowdReport> {
         let (per_process, timeout) = match self.behaviour {
             Behaviour::AtOnce { .. } => (SOCKETS_PER_PROCESS_MAX, STEP_TIMEOUT),
             // Each of a buyer's waits has its own timeout.
-            Behaviour::Shopping(_) => (BROWSERS_PER_PROCESS_MAX, Duration::MAX),
+            Behaviour::Shopping(_) | Behaviour::OnlyPage => {
+                (BROWSERS_PER_PROCESS_MAX, Duration::MAX)
+            }
         };
         let step = self.people.div_ceil(per_process);
         let _spinner = output.spinner("buyers check out and pay");
@@ -157,12 +205,14 @@ pub(crate) async fn run_payers() -> anyhow::Result<()> {
         paying: Semaphore::new(PAYING_AT_A_TIME),
         at_payment_page,
         go,
+        ranks: OnceLock::new(),
         plan,
     });
     let mut buying = JoinSet::new();
     for (gateway, number) in (first..people).step_by(step).enumerate() {
-        let buyer = Buyer::new(Arc::clone(&shared), gateway, sequence.uuid());
-        buying.spawn(buyer.run(number as f64 / people as f64));
+        let identity = shared.plan.identity_of(number, sequence.uuid());
+        let buyer = Buyer::new(Arc::clone(&shared), gateway, identity);
+        buying.spawn(buyer.run(shared.plan.place_of(number)));
     }
     let (count, mut at_page) = (buying.len(), 0);
     let mut outcomes: Vec<BuyerOutcome> = Vec::with_capacity(count);

@@ -19,6 +19,8 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use tokio_util::either::Either;
 use uuid::Uuid;
 
+use super::marker::Marker;
+use super::tab::Rejection;
 use crate::harness::endpoint::{Connection, Endpoint};
 use crate::harness::http_pool::{HttpError, HttpPool, retry_after};
 use crate::harness::seeded_rng::SeededRng;
@@ -42,6 +44,10 @@ pub(super) type WebSocket = WebSocketStream<Either<TcpStream, Box<TlsStream<TcpS
 
 fn is_refusal(error: &std::io::Error) -> bool {
     error.kind() == std::io::ErrorKind::ConnectionRefused
+}
+
+fn is_marker(path: &str) -> bool {
+    path.contains("/marker?")
 }
 
 /// When a page stops retrying a request.
@@ -110,6 +116,8 @@ pub(super) struct Network {
     /// Failed connection attempts, and lost connections.
     pub(super) failures: usize,
     pub(super) missed_deadlines: usize,
+    /// The waiting room's marker, as it was read last.
+    pub(super) marker: Option<Marker>,
 }
 
 impl Network {
@@ -124,6 +132,7 @@ impl Network {
             requests: 0,
             failures: 0,
             missed_deadlines: 0,
+            marker: None,
         }
     }
 
@@ -156,7 +165,7 @@ impl Network {
         self.gateway += usize::from(is_gateway_down);
     }
 
-    fn request(&self, method: &Method, path: &str, key: Uuid) -> (Builder, Bytes) {
+    fn request(&self, method: &Method, path: &str, key: Uuid) -> Builder {
         let mut request = Request::builder().method(method.clone()).uri(path);
         if let Some(login) = &self.login
             && path.starts_with("/v1/")
@@ -165,10 +174,9 @@ impl Network {
             request = request.header(header::AUTHORIZATION, login.as_str());
         }
         if *method == Method::POST {
-            request = request
+            return request
                 .header(header::CONTENT_TYPE, "application/json")
                 .header("idempotency-key", key.simple().to_string());
-            return (request, Bytes::from_static(b"{}"));
         }
         if let Some(etag) = self
             .cache
@@ -177,16 +185,17 @@ impl Network {
         {
             request = request.header(header::IF_NONE_MATCH, etag);
         }
-        (
-            request.header(header::ACCEPT_ENCODING, "gzip, deflate, br"),
-            Bytes::new(),
-        )
+        // A buyer reads the marker. The gateway compresses it once for all, so that saves the gateway nothing.
+        match is_marker(path) {
+            true => request,
+            false => request.header(header::ACCEPT_ENCODING, "gzip, deflate, br"),
+        }
     }
 
     /// Requests those paths concurrently that the cache cannot serve. Returns the last body.
     pub(super) async fn fetch(
         &mut self,
-        method: &Method,
+        (method, body): (&Method, Bytes),
         mut paths: Vec<String>,
     ) -> anyhow::Result<Bytes> {
         let (now, key) = (Instant::now(), self.random.uuid());
@@ -200,7 +209,7 @@ impl Network {
             self.requests += paths.len();
             let mut sending = Vec::new();
             for path in &paths {
-                let (request, body) = self.request(method, path, key);
+                let (request, body) = (self.request(method, path, key), body.clone());
                 let limit = match path.starts_with("/v1/") {
                     true => REQUEST_TIMEOUT,
                     false => PAGE_TIMEOUT,
@@ -231,6 +240,15 @@ impl Network {
                     paths.push(path);
                     continue;
                 }
+                if status == 409 {
+                    let problem: Value = serde_json::from_slice(response.body())?;
+                    return Err(
+                        Rejection(problem["code"].as_str().unwrap_or_default().to_owned()).into(),
+                    );
+                }
+                if status == 200 && is_marker(&path) {
+                    self.marker = Some(serde_json::from_slice(response.body())?);
+                }
                 let has_no_place = status == 404 && path.ends_with("/queue");
                 ensure!(
                     status < 400 || has_no_place,
@@ -254,10 +272,12 @@ impl Network {
     }
 
     /// A token in the response logs the browser in.
-    pub(super) async fn post(&mut self, path: &str) -> anyhow::Result<Value> {
-        let body = self.fetch(&Method::POST, vec![path.to_owned()]).await?;
+    pub(super) async fn post(&mut self, path: &str, body: String) -> anyhow::Result<Value> {
+        let body = self
+            .fetch((&Method::POST, body.into()), vec![path.to_owned()])
+            .await?;
         let reply: Value = serde_json::from_slice(&body)?;
-        if let Some(token) = reply["access_token"].as_str() {
+        if let Some(token) = reply.get("login").unwrap_or(&reply)["access_token"].as_str() {
             self.login = Some(format!("Bearer {token}"));
         }
         Ok(reply)
@@ -269,7 +289,7 @@ impl Network {
         loop {
             let mut query = String::new();
             if self.login.is_some() {
-                let reply = self.post("/v1/ws-tickets").await?;
+                let reply = self.post("/v1/ws-tickets", "{}".to_owned()).await?;
                 let ticket = reply["ticket"]
                     .as_str()
                     .context("a response lacks its ticket")?;

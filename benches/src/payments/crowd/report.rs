@@ -12,12 +12,32 @@ pub(super) const PAID: &str = "paid";
 const ERRORS_LISTED_MAX: usize = 10;
 const SOLD_PERCENTS: [usize; 4] = [50, 90, 99, 100];
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Group {
+    #[default]
+    Crowd,
+    /// Buyers who share a network address, and confirm their email addresses.
+    OneAddress,
+    /// The guests of a script, which has no mailbox.
+    Script,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct GroupResult {
+    people: usize,
+    paid: usize,
+    seats: usize,
+}
+
 /// The moments count from the first arrival.
 #[derive(Default, Deserialize, Serialize)]
 pub(super) struct BuyerOutcome {
     /// The order's last stage, or why the buyer did not pay.
     pub(super) end: String,
+    pub(super) group: Group,
     pub(super) error: Option<String>,
+    pub(super) has_position: bool,
     pub(super) has_paid: bool,
     pub(super) seats: usize,
     pub(super) requests: usize,
@@ -26,6 +46,9 @@ pub(super) struct BuyerOutcome {
     pub(super) connected_at: Option<Duration>,
     pub(super) ended_at: Duration,
     pub(super) connect: Option<Duration>,
+    pub(super) place: Option<Duration>,
+    /// The slowest one.
+    pub(super) poll: Option<Duration>,
     pub(super) hold: Option<Duration>,
     pub(super) page: Option<Duration>,
     pub(super) tickets: Option<Duration>,
@@ -62,10 +85,18 @@ pub(crate) struct CrowdReport {
     connection_retries: usize,
     /// Requests that a page would have stopped retrying, and that the buyer repeated.
     missed_deadlines: usize,
+    buyers_who_repeated: usize,
     /// HTTP requests and WebSocket messages.
     requests: usize,
     /// The time from a buyer's arrival until the first page is loaded and subscribed.
     connect: Percentiles,
+    /// The time from the waiting page until a place, for buyers who confirmed no email address.
+    place: Percentiles,
+    /// Each buyer's slowest poll of the marker.
+    poll: Percentiles,
+    /// The number of buyers who knew their position on the waiting page.
+    with_position: usize,
+    groups: BTreeMap<Group, GroupResult>,
     /// The time from asking for seats until they are held.
     hold: Percentiles,
     /// The time from checkout until the payment page is available; the longer one if a buyer checked out twice.
@@ -87,7 +118,12 @@ impl CrowdReport {
     pub(super) fn new(mut outcomes: Vec<BuyerOutcome>, seats: usize) -> Self {
         outcomes.sort_by_key(|outcome| outcome.ended_at);
         let (mut ends, mut sold_after_s, mut sold) = (BTreeMap::new(), BTreeMap::new(), 0);
+        let mut groups: BTreeMap<Group, GroupResult> = BTreeMap::new();
         for outcome in &outcomes {
+            let group = groups.entry(outcome.group).or_default();
+            group.people += 1;
+            group.paid += usize::from(outcome.end == PAID);
+            group.seats += outcome.seats;
             *ends.entry(outcome.end.clone()).or_insert(0) += 1;
             sold += outcome.seats;
             for percent in SOLD_PERCENTS {
@@ -99,8 +135,11 @@ impl CrowdReport {
             }
         }
         let of = |time: fn(&BuyerOutcome) -> Option<Duration>| {
-            Percentiles::of(outcomes.iter().filter_map(time).collect())
+            let people = outcomes.iter().filter(|it| it.group != Group::Script);
+            Percentiles::of(people.filter_map(time).collect())
         };
+        let count =
+            |is_so: fn(&BuyerOutcome) -> bool| outcomes.iter().filter(|it| is_so(it)).count();
         let others = outcomes
             .iter()
             .filter(|outcome| outcome.has_paid && outcome.end != PAID);
@@ -119,6 +158,11 @@ impl CrowdReport {
                 .sum(),
             requests: outcomes.iter().map(|outcome| outcome.requests).sum(),
             connect: of(|outcome| outcome.connect),
+            buyers_who_repeated: count(|outcome| outcome.missed_deadlines > 0),
+            place: of(|outcome| outcome.place),
+            poll: of(|outcome| outcome.poll),
+            with_position: count(|outcome| outcome.has_position),
+            groups,
             hold: of(|outcome| outcome.hold),
             page: of(|outcome| outcome.page),
             tickets: of(|outcome| outcome.tickets),
@@ -137,6 +181,7 @@ impl CrowdReport {
     pub(crate) fn text(&self) -> String {
         let mut text = format!(
             "{} buyers connected in {:.1} s, with {} retries; each after {}\n\
+             they had a place in the queue after {}\n\
              they held seats after {}\n\
              they had a page to pay at after {}\n\
              after paying they had their tickets after {}\n\
@@ -145,6 +190,7 @@ impl CrowdReport {
             self.connected_in_s,
             self.connection_retries,
             self.connect,
+            self.place,
             self.hold,
             self.page,
             self.tickets,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};
 use hyper::Method;
 use serde::Deserialize;
@@ -13,6 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tokio_tungstenite::tungstenite::Message;
 
 use super::STEP_TIMEOUT;
+use super::marker::Place;
 use super::network::{Deadline, Network, WebSocket};
 use super::visit::{Action, SEATS_TOPIC, Step, Visit, fill};
 
@@ -23,7 +25,8 @@ const WEBHOOK_WAIT: Duration = Duration::from_millis(1_500);
 const PING: &str = r#"{"type":"ping","id":0}"#;
 const EACH_TICKET: &str = "$each_ticket";
 /// The values that later steps need, and where replies and the waiting room's updates have them.
-const CAPTURES: [(&str, &str); 5] = [
+const CAPTURES: [(&str, &str); 6] = [
+    ("credential", "/credential"),
     ("state", "/state"),
     ("pass", "/pass"),
     ("hold_id", "/hold_id"),
@@ -103,6 +106,7 @@ pub(super) struct Tab {
     pub(super) values: BTreeMap<&'static str, String>,
     /// The `estimate_s` of the last reply or queue update.
     pub(super) estimate: Duration,
+    pub(super) place: Option<Place>,
     pub(super) sockets_opened: usize,
     socket: Option<Box<WebSocket>>,
     pending: Vec<Pending>,
@@ -118,6 +122,7 @@ impl Tab {
             network,
             values: BTreeMap::new(),
             estimate: Duration::ZERO,
+            place: None,
             sockets_opened: 0,
             socket: None,
             pending: Vec::new(),
@@ -141,10 +146,13 @@ impl Tab {
             match step {
                 Step::Get(templates) => {
                     let paths = self.paths(templates)?;
-                    self.network.fetch(&Method::GET, paths).await?;
+                    self.network
+                        .fetch((&Method::GET, Bytes::new()), paths)
+                        .await?;
                 }
-                Step::Post(path) => {
-                    self.network.post(path).await?;
+                Step::Post(path, body) => {
+                    let reply = self.network.post(path, fill(body, &self.values)?).await?;
+                    self.capture_values(reply.get("place").unwrap_or(&reply));
                 }
                 Step::Send { fields, topic } => self.send(fields, topic.clone()).await?,
                 Step::Reconnect => {
@@ -333,14 +341,20 @@ impl Tab {
     }
 
     fn capture(&mut self, data: &str) -> anyhow::Result<()> {
-        let data: Value = serde_json::from_str(data)?;
+        self.capture_values(&serde_json::from_str(data)?);
+        Ok(())
+    }
+
+    fn capture_values(&mut self, data: &Value) {
+        if data.get("credential").is_some() {
+            self.place = Place::deserialize(data).ok();
+        }
         for (name, pointer) in CAPTURES {
             if let Some(value) = data.pointer(pointer).and_then(Value::as_str) {
                 self.values.insert(name, value.to_owned());
             }
         }
         self.estimate = Duration::from_secs(data["estimate_s"].as_u64().unwrap_or(0));
-        Ok(())
     }
 
     fn read_topic(&mut self, data: &str) -> anyhow::Result<()> {

@@ -19,6 +19,12 @@ pub(super) const SEATS_TOPIC: &str = "seats";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Action {
+    WaitingPage,
+    TakePlace,
+    RequestCode,
+    ConfirmMail,
+    Poll,
+    FindPlace,
     Open,
     SeeRoom,
     LogIn,
@@ -43,7 +49,8 @@ pub(super) enum Action {
 pub(super) enum Step {
     /// Concurrent requests.
     Get(Vec<String>),
-    Post(String),
+    /// A path and a JSON body.
+    Post(String, String),
     Send {
         /// A JSON object without its braces.
         fields: String,
@@ -59,7 +66,10 @@ impl Step {
     fn parse(line: &str) -> anyhow::Result<Self> {
         Ok(match line.split_once(' ').unwrap_or((line, "")) {
             ("GET", paths) => Self::Get(paths.split(' ').map(str::to_owned).collect()),
-            ("POST", path) => Self::Post(path.to_owned()),
+            ("POST", rest) => {
+                let (path, body) = rest.split_once(' ').unwrap_or((rest, "{}"));
+                Self::Post(path.to_owned(), body.to_owned())
+            }
             ("SEND", text) => {
                 let message: Value = serde_json::from_str(text)?;
                 let topic = message["topic"].as_str().unwrap_or(SEATS_TOPIC);
@@ -102,6 +112,19 @@ impl Visit {
             }
         }
         Ok(Self { steps })
+    }
+
+    /// Older builds have the queue only in the shop.
+    pub(super) fn has_waiting_page(&self) -> bool {
+        let mut actions = self.steps.iter().map(|(action, _)| *action);
+        actions.any(|action| action == Action::WaitingPage)
+    }
+
+    /// Leaves out the waiting page, which an event without a room lacks.
+    pub(crate) fn without_room(mut self) -> Self {
+        let is_waiting = |action| matches!(action, Action::WaitingPage | Action::RequestCode);
+        self.steps.retain(|(action, _)| !is_waiting(*action));
+        self
     }
 
     /// Completes each `?v=` with the content hash that an earlier page or script names, so that buyers need not read them.
@@ -162,7 +185,7 @@ mod tests {
 
     #[test]
     fn the_visits_parse_and_a_misspelt_one_does_not() {
-        for text in [PAGES, AT_ONCE, include_str!("../../../visits/d99df7a.txt")] {
+        for text in [PAGES, AT_ONCE, include_str!("../../../visits/0fade53.txt")] {
             Visit::parse(text, Uuid::nil()).unwrap();
         }
         for text in ["[opn]", "GET /", "[open]\nPUT /", "[open]\nSEND 1"] {

@@ -17,23 +17,23 @@ use crate::support::{Grid, text};
 
 const VISIT: &str = include_str!("../../../../benches/visits/pages.txt");
 /// The actions that depend on timing, or that this buyer does not take.
-const OPTIONAL_ACTIONS: [&str; 5] = [
-    "[rejoin]",
+const OPTIONAL_ACTIONS: [&str; 8] = [
+    "[request_code]",
+    "[confirm_mail]",
+    "[log_in]",
+    "[fast_map]",
     "[slow_map]",
     "[read_queue]",
     "[edit]",
     "[unconfirmed]",
 ];
-const NOT_COMPARED: [&str; 6] = [
+const NOT_COMPARED: [&str; 4] = [
     // The load generator sends these for each WebSocket.
     "POST /v1/ws-tickets",
-    "GET /v1/ws",
     "GET /v1/ws?ticket",
     // A headless browser may not need these.
     "GET /web/icon.svg?v",
     "GET /web/site.webmanifest",
-    // Only if the page has loaded before the room has opened.
-    "GET /v1/events/ID/waiting-room",
 ];
 const RECORD_MESSAGES: &str = "{
     const send = WebSocket.prototype.send;
@@ -121,6 +121,11 @@ fn kinds(step: &str) -> Vec<String> {
     let mut all: Vec<String> = match step.split_once(' ') {
         None | Some(("#", _)) => Vec::new(),
         Some(("SEND", message)) => message_kind(message).into_iter().collect(),
+        Some(("POST", rest)) => Vec::from_iter(
+            rest.split(' ')
+                .next()
+                .map(|path| request_kind("POST", path)),
+        ),
         Some((method, targets)) => targets
             .split(' ')
             .map(|target| request_kind(method, target))
@@ -142,10 +147,8 @@ async fn buy(page: &mut Page, site: &str, event: &str) {
         json!({"url": format!("{site}/event/{event}")}),
     )
     .await;
-    await_event_page(page).await;
-    page.until(&has_text("visitor", "Log in")).await;
     click(page, "#queue:not([hidden]) #queue-join").await;
-    click(page, "#login-dialog[open] #guest").await;
+    await_event_page(page).await;
     page.until(&has_text("queue-state", "It is your turn"))
         .await;
     click(page, "#best:enabled").await;
