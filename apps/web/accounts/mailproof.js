@@ -11,7 +11,8 @@ import { language, t } from "../common/language.js";
 export async function confirmMail(post, describe) {
   const mail = make("input", { id: "proof-mail", type: "email", autocomplete: "email", maxlength: 254, dir: "ltr" });
   const code = make("input", { id: "proof-code", inputmode: "numeric", autocomplete: "one-time-code", maxlength: 12, dir: "ltr" });
-  const codePart = make("div", { hidden: true }, make("label", { for: code.id }, t("Code")), code);
+  const again = make("button", { type: "button", class: "link", click: () => run(sendCode) }, t("Send a new code"));
+  const codePart = make("div", { hidden: true }, make("label", { for: code.id }, t("Code")), code, again);
   const message = make("p", { class: "message", role: "alert", hidden: true });
   const submit = make("button", { id: "proof-submit", class: "primary" }, t("Send me a code"));
   const dialog = make("dialog", { "aria-labelledby": "proof-title" });
@@ -29,13 +30,11 @@ export async function confirmMail(post, describe) {
     show(codePart, isSent);
     submit.textContent = isSent ? t("Confirm") : t("Send me a code");
   };
-  const step = async () => {
-    // An empty code field asks for a new code.
-    if (!codePart.hidden && code.value.trim() !== "") {
-      await post("/v1/person/confirm-mail", { code: code.value.replace(/\s/g, "") });
-      dialog.close("yes");
-      return;
-    }
+  const checkCode = async () => {
+    await post("/v1/person/confirm-mail", { code: code.value.replace(/\s/g, "") });
+    dialog.close("yes");
+  };
+  const sendCode = async () => {
     if (mail.value.trim() === "") {
       say(message, "error", t("Please enter an email address, such as ann@example.com."));
       return;
@@ -47,17 +46,21 @@ export async function confirmMail(post, describe) {
       return;
     }
     awaitCode(true);
-    say(message, "good", t("We have sent a code to {mail}. To get another, confirm with an empty field.", { mail: mail.value.trim() }));
+    say(message, "good", t("We have sent a code to {mail}.", { mail: mail.value.trim() }));
     code.focus();
   };
   let isBusy = false;
-  mail.addEventListener("input", () => awaitCode(false));
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
+  /** @param {() => Promise<void>} step */
+  function run(step) {
     if (!isBusy) {
       isBusy = true;
       step().catch((error) => say(message, "error", describe(error))).finally(() => (isBusy = false));
     }
+  }
+  mail.addEventListener("input", () => awaitCode(false));
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    run(codePart.hidden ? sendCode : checkCode);
   });
   dialog.append(form);
   at("main").append(dialog);
