@@ -1,7 +1,7 @@
 /** An event's dashboard: shows the tabs that the visitor may use, and refreshes the open one. Each tab is a file `box….js`. */
 /**
  * @import { Right } from "../../../../client/npm/calls.js"
- * @typedef {"overview" | "orders" | "counter" | "settlement" | "room" | "activity" | "rules"} TabName
+ * @typedef {"overview" | "orders" | "counter" | "settlement" | "room" | "origins" | "activity" | "rules"} TabName
  */
 import { countNeeding, lookAtActivity } from "./boxactivity.js";
 import { lookAtCounter, startCounter } from "./boxcounter.js";

@@ -1,5 +1,5 @@
 /** The fields that keep one person from taking an on-sale with many guest logins. */
-/** @typedef {{guests_per_address?: number | null, confirmed_buyers?: boolean}} BuyerLimits */
+/** @typedef {{guests_per_address?: number, confirmed_buyers?: boolean}} BuyerLimits */
 import { description } from "../../accounts/identity.js";
 import { beside, choiceField, wholeField } from "../../common/fields.js";
 import { t } from "../../common/language.js";

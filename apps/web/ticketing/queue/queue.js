@@ -313,7 +313,7 @@ export class WaitingRoom {
     show(at("opening-part"), isGathering);
     this.showPosition(marker);
     const [isAdmitted, isClosed] = [place?.state === "admitted", CLOSED.has(marker.state)];
-    const needsTaking = this.takesTurn && isAdmitted && !place.own && !this.isHalted;
+    const needsTaking = this.takesTurn && isAdmitted && !place?.own && !this.isHalted;
     show(at("queue-join"), needsTaking || (!this.isAlive && !isClosed));
     at("queue-join").textContent = needsTaking ? t("Continue") : place ? t("Join again") : t("Join the waiting room");
     show(at("queue-leave"), this.isAlive && !isClosed);

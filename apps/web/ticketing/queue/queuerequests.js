@@ -73,6 +73,7 @@ const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byt
  * @returns {Promise<any>}
  */
 export async function request(method, path, { headers = {}, body, patienceMs = 60_000 }) {
+  /** @type {Record<string, string>} */
   const own = method === "GET" ? {} : { "Idempotency-Key": newKey(), "Content-Type": "application/json" };
   const init = { method, headers: { ...headers, ...own }, body: body && JSON.stringify(body) };
   const endsAt = Date.now() + patienceMs;

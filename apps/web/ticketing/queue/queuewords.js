@@ -64,7 +64,7 @@ export function wordsOf(marker, place, isSaved) {
   const start = marker.state === "not_started" && time ? t("Sales start: {time}", { time }) : "";
   if (isClosed && reason) {
     const note = marker.state === "sold_out" && isAlive(place) ? t("You keep your position in case tickets are returned.") : "";
-    return end && place.state === "bought" && marker.state !== "cancelled" ? [end[0], end[1], ""] : ["bad", reason, note];
+    return end && place?.state === "bought" && marker.state !== "cancelled" ? [end[0], end[1], ""] : ["bad", reason, note];
   }
   if (end) {
     return end;
