@@ -25,6 +25,8 @@ pub enum Quota {
     /// - frequent writes, and steps that finish or undo earlier ones: the entity's byte budget;
     /// - commands for an entity's staff: an unauthorised attempt leaves only one rejected log entry.
     Commands,
+    /// Like `Commands`, without `command_bytes`: the handler stores none of the request's text.
+    CommandsOnly,
     /// One unit per call that succeeds.
     Each(Meter),
     /// The function wraps the call's work in the application's own charges.
@@ -53,11 +55,18 @@ pub(crate) fn metered<'a>(
             command = charge(shared, caller, one).await;
         }
         let command = command?;
-        let bytes = raw.json().len().saturating_sub(FREE_BYTES);
+        let bytes = match quota {
+            Quota::CommandsOnly => 0,
+            _ => raw.json().len().saturating_sub(FREE_BYTES),
+        };
         let bytes = charge(shared, caller, Usage::of(Meter::CommandBytes, bytes));
         let bytes = command.settle(bytes.await)?;
         let result = match quota {
-            Quota::Requests | Quota::Commands | Quota::Messages | Quota::PerUnit => work.await,
+            Quota::Requests
+            | Quota::Commands
+            | Quota::CommandsOnly
+            | Quota::Messages
+            | Quota::PerUnit => work.await,
             Quota::Each(meter) => match charge(shared, caller, Usage::one(meter)).await {
                 Ok(charge) => charge.settle(work.await),
                 Err(failure) => Err(failure),

@@ -40,7 +40,8 @@ pub(crate) fn calls() -> Vec<Call> {
             take,
         )
         .body_limit(TAKE_BYTES_MAX)
-        .quota(Quota::Commands),
+        // A crowd's CAPTCHA responses would use up the bytes of all guests.
+        .quota(Quota::CommandsOnly),
         query::<OriginsQuery, EventOrigins>("event_origins", "/v1/shows/origins", LoggedIn)
             .rate_cost(Cost::AllPartitions),
         basic_command::<RemoveOrigin, OriginRemoved>("remove_origin", "/v1/shows/remove-origin"),

@@ -232,7 +232,7 @@ async fn the_marker_names_the_first_reason_why_the_queue_stands_still() {
     grid.stop().await;
 }
 
-/// Accepts the response `human`, and fails on `outage`.
+/// Accepts responses that begin with `human`, and fails on `outage`.
 async fn start_siteverify() -> String {
     let verify = async |body: String| {
         let form: BTreeMap<_, _> = form_urlencoded::parse(body.as_bytes())
@@ -245,7 +245,7 @@ async fn start_siteverify() -> String {
         };
         (
             status,
-            json!({"success": form["response"] == "human"}).to_string(),
+            json!({"success": form["response"].starts_with("human")}).to_string(),
         )
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -262,9 +262,9 @@ async fn start_siteverify() -> String {
 async fn a_new_guest_needs_the_captcha_and_an_outage_follows_the_setting() {
     let secret = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&secret, "s&cret\n").expect("written");
-    let verify_url = start_siteverify().await;
+    let (verify_url, long_response) = (start_siteverify().await, "human".repeat(1_000));
     for (when_down, in_outage) in [("admit", ""), ("refuse", "unavailable")] {
-        let grid = public_grid(|_| ()).await;
+        let grid = public_grid(|settings| settings.quotas.command_bytes.address = 1).await;
         let settings = json!({"provider": "turnstile", "site_key": "public", "secret_file": secret.path(), "verify_url": verify_url, "when_down": when_down});
         let gateway = grid.gateway.as_ref().expect("it runs");
         let settings = serde_json::from_value(settings).expect("valid settings");
@@ -276,7 +276,7 @@ async fn a_new_guest_needs_the_captcha_and_an_outage_follows_the_setting() {
             assert_eq!(without["data"]["site_key"], "public", "{without}");
             for (response, expected) in [
                 ("robot", "captcha_required"),
-                ("human", ""),
+                (long_response.as_str(), ""),
                 ("outage", in_outage),
             ] {
                 let reply = visitor.post(path, &json!({"captcha": response})).await;
