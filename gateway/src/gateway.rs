@@ -26,7 +26,7 @@ use crate::auth::unit_claims::UnitClaimSettings;
 use crate::body_budget::BodyBudget;
 use crate::connection::accept::Listener;
 use crate::connection::tls::{TlsOptions, TlsTerminator};
-use crate::connection::{Admission, Connections, Overload, Readiness, prober};
+use crate::connection::{Admission, Connections, Readiness, WorkLimit, prober};
 use crate::edge::Edge;
 use crate::error::GatewayError;
 use crate::grid::{CommandKeys, Grid};
@@ -170,6 +170,7 @@ impl Gateway {
         let tasks = Tasks::default();
         let interval_ms = settings.seat_update_interval_ms;
         let hub = Hub::new((&grid, &edge, &metrics), &tasks, topics, interval_ms);
+        let threads = tokio::runtime::Handle::current().metrics().num_workers();
         let permits = Arc::new(Semaphore::new(settings.connections_max));
         let shared = Arc::new(Shared {
             units: Catalog::new(grid.layout),
@@ -189,8 +190,8 @@ impl Gateway {
             metrics_token,
             metrics_text: MetricsText::default(),
             connections: Connections::default(),
-            admission: Admission::new(settings.work_max, settings.work_bytes_max),
-            overload: Overload::for_this_runtime(settings.connections_max),
+            work_limit: WorkLimit::new(settings.work_max, settings.work_bytes_max),
+            admission: Admission::new(settings.connections_max, threads),
             body_budget: BodyBudget::new(settings.body_memory_bytes_max),
             quotas: Quotas::new(seed),
             readiness: Readiness::default(),
@@ -359,7 +360,7 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
     }));
     let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&RUN_QUEUES, |_| async move {
-        task_shared.overload.drive().await;
+        task_shared.admission.drive().await;
     }));
     shared.app.start(shared);
 }

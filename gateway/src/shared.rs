@@ -2,20 +2,24 @@
 
 use std::any::{Any, TypeId};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::extract::State;
 use grid::GridClient;
 use grid_config::GatewaySettings;
-use processing_unit::{Platform, UnitKind};
+use grid_core::Timestamp;
+use processing_unit::{Platform, UnitKind, UserId};
+use uuid::Uuid;
 
 use crate::admin::AdminAccess;
 use crate::admin::job_progress::JobProgressSource;
 use crate::admin::token::AdminToken;
 use crate::application::ApiApplication;
-use crate::auth::{Caller, Identity};
+use crate::auth::Identity;
 use crate::body_budget::BodyBudget;
 use crate::calls::CallTable;
-use crate::connection::{Admission, Connections, Overload, Readiness};
+use crate::connection::{Admission, Connections, Readiness, WorkLimit};
+use crate::convert::now;
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -46,9 +50,8 @@ pub struct Shared {
     pub identity: Identity,
     /// Rate limits per address and per user.
     pub edge: Arc<Edge>,
-    /// The gateway-wide limit on work in flight.
-    pub(crate) admission: Arc<Admission>,
-    pub(crate) overload: Overload,
+    pub(crate) work_limit: Arc<WorkLimit>,
+    pub(crate) admission: Admission,
     pub body_budget: BodyBudget,
     pub(crate) quotas: Quotas,
     pub(crate) connections: Connections,
@@ -75,14 +78,21 @@ impl Shared {
         self.grid.client.is_held().await
     }
 
-    /// Lets the caller's next requests pass despite an overload. Call it only after a step whose rate is limited.
-    pub fn prioritise(&self, caller: &Caller) {
-        self.overload.prioritise(caller.address);
+    /// Lets the user's requests pass despite an overload, until `until` or [`Self::end_priority`]. `reason` identifies what the user
+    /// has open, such as an order. A later call for the same reason replaces the time.
+    pub fn prioritise(&self, user: UserId, reason: Uuid, until: Timestamp) {
+        let lifetime = Duration::from_millis(until.millis_since(now()));
+        self.admission.prioritise(user, reason, lifetime);
     }
 
-    /// Like [`Self::prioritise`], for a step that can be repeated freely: it adds nothing to a caller who has priority.
-    pub fn keep_prioritised(&self, caller: &Caller) {
-        self.overload.keep_prioritised(caller.address);
+    /// Ends what [`Self::prioritise`] has granted for this reason. The user's other reasons stay.
+    pub fn end_priority(&self, user: UserId, reason: Uuid) {
+        self.admission.prioritise(user, reason, Duration::ZERO);
+    }
+
+    /// Whether a reason for the user's priority is still open.
+    pub fn has_priority(&self, user: UserId) -> bool {
+        self.admission.has_priority(user)
     }
 
     /// The application's own state.

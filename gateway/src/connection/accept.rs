@@ -2,14 +2,14 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::body::{Body, HttpBody};
 use axum::{Router, middleware};
 use futures_util::FutureExt;
 use hyper::body::Incoming;
@@ -21,10 +21,11 @@ use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
+use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 
+use super::admission::Class;
 use super::http::{problem, router};
-use super::overload::{FirstRequest, Overload};
 use super::tls::{self, TlsTerminator};
 use super::upgrade::ConnectionPermit;
 use crate::auth::PeerAddress;
@@ -171,7 +172,6 @@ fn rejection_response(failure: &Failure) -> String {
     )
 }
 
-/// Serves a connection without TLS. A probe skips the queue, for one request.
 async fn serve_plain(
     shared: &Shared,
     router: Router,
@@ -179,20 +179,9 @@ async fn serve_plain(
     permits: (ConnectionPermit, Peer),
 ) {
     let handshake = shared.edge.handshakes.begin();
-    let queue = &shared.overload.connections;
-    let skips_queue = !queue.standing_delay().is_zero()
-        && tokio::time::timeout(PROBE_WAIT, is_probe(&stream))
-            .await
-            .unwrap_or(false);
-    let reuse = match skips_queue {
-        true => Reuse::Close,
-        false => Reuse::KeepAlive,
-    };
-    let serving = pin!(serve(shared, router, stream, handshake, permits, reuse));
-    match skips_queue {
-        true => serving.await,
-        false => queue.run(serving).await,
-    }
+    let is_probe = !shared.admission.queue.standing_delay().is_zero()
+        && timeout(PROBE_WAIT, is_probe(&stream)).await == Ok(true);
+    serve(shared, router, stream, handshake, permits, is_probe).await;
 }
 
 /// Waits for the first bytes, and leaves them in the socket.
@@ -204,20 +193,64 @@ async fn is_probe(stream: &TcpStream) -> bool {
     matches!(words.nth(1), Some(b"/health" | b"/ready"))
 }
 
-/// Performs a TLS handshake. Only its first step waits among the handshakes, so one that has begun goes before new ones.
+/// Completes when the client has closed the connection, although its first bytes are unread.
+async fn hung_up(stream: &TcpStream) {
+    // The socket is not registered for urgent data, so only its closing satisfies this interest.
+    #[cfg(target_os = "linux")]
+    let _ = stream.ready(tokio::io::Interest::PRIORITY).await;
+    #[cfg(not(target_os = "linux"))]
+    std::future::pending::<&TcpStream>().await;
+}
+
+/// Runs a step that waits for the client, subject to the limits on connections without a request.
+async fn wait_for_client<T>(
+    shared: &Shared,
+    handshake: &Handshake,
+    step: impl Future<Output = io::Result<T>>,
+) -> io::Result<T> {
+    let header_timeout = Duration::from_millis(shared.settings.edge.header_timeout_ms);
+    tokio::select! {
+        result = timeout(header_timeout, step) => result?,
+        () = handshake.evicted() => Err(io::ErrorKind::ConnectionAborted.into()),
+    }
+}
+
+/// Waits for the client's first message and for its turn, and performs the TLS handshake.
 async fn accept_tls(
-    overload: &Overload,
+    shared: &Shared,
     encryption: &TlsTerminator,
     stream: TcpStream,
-) -> io::Result<Box<TlsStream<TcpStream>>> {
-    let mut accepting = pin!(encryption.accept(stream));
-    let first_step = poll_fn(|cx| Poll::Ready(accepting.as_mut().poll(cx)));
-    let progress = overload.run_handshake(first_step).await;
-    match progress {
-        None => Err(io::Error::other("the gateway is overloaded")),
-        Some(Poll::Ready(result)) => result,
-        Some(Poll::Pending) => overload.connections.run(accepting).await,
+    peer: IpAddr,
+) -> io::Result<(Box<TlsStream<TcpStream>>, Handshake)> {
+    let (handshakes, queue) = (&shared.edge.handshakes, &shared.admission.queue);
+    if !wait_for_client(shared, &handshakes.begin(), tls::is_tls(&stream)).await? {
+        let failure = Failure::bad_request("this port speaks https and wss");
+        refuse(stream, &failure).await;
+        return Err(io::Error::other("the client sent plain text"));
     }
+    // The wait is the gateway's fault, so it counts towards neither limit of `wait_for_client`.
+    let turn = match shared.edge.is_proxy(peer) {
+        true => queue.turn(Class::Connected).await,
+        false => tokio::select! {
+            biased;
+            () = hung_up(&stream) => return Err(io::Error::other("the client has hung up")),
+            turn = shared.admission.visitor_turn(peer) => {
+                turn.map_err(|failure| io::Error::other(failure.message))?
+            }
+        },
+    };
+    let (handshake, mut accepting) = (handshakes.begin(), pin!(encryption.accept(stream)));
+    // The first step has the signature.
+    let first_step = poll_fn(|cx| Poll::Ready(accepting.as_mut().poll(cx))).await;
+    drop(turn);
+    let stream = match first_step {
+        Poll::Ready(stream) => stream,
+        Poll::Pending => {
+            let finishing = queue.run(accepting, || Class::Connected);
+            wait_for_client(shared, &handshake, finishing).await
+        }
+    };
+    Ok((stream?, handshake))
 }
 
 /// Performs the TLS handshake, then serves the connection.
@@ -228,59 +261,29 @@ async fn serve_tls(
     encryption: &TlsTerminator,
     permits: (ConnectionPermit, Peer),
 ) {
-    let is_admitted = tokio::select! {
-        is_admitted = shared.overload.admit_visitor(permits.1.address) => is_admitted,
-        () = shared.tasks.stopping.cancelled() => false,
-    };
-    if !is_admitted {
-        return;
+    // Boxed, so that the connection's task does not keep this memory after the handshake.
+    let accepting = Box::pin(accept_tls(shared, encryption, stream, permits.1.address));
+    match shared.tasks.stopping.run_until_cancelled(accepting).await {
+        Some(Ok((stream, handshake))) => {
+            serve(shared, router, stream, handshake, permits, false).await;
+        }
+        // An eviction has its own metric.
+        Some(Err(error)) if error.kind() != io::ErrorKind::ConnectionAborted => {
+            metrics::counter!("gateway_tls_handshakes_failed_total").increment(1);
+            tracing::debug!(%error, "a TLS handshake failed");
+        }
+        _ => {}
     }
-    let handshake = shared.edge.handshakes.begin();
-    let timeout = Duration::from_millis(shared.settings.edge.header_timeout_ms);
-    let accepting = async {
-        if !tls::is_tls(&stream).await? {
-            let failure = Failure::bad_request("this port speaks https and wss");
-            refuse(stream, &failure).await;
-            return Ok(None);
-        }
-        // Boxed, so that the connection's task does not keep this memory after the handshake.
-        let accepting = Box::pin(accept_tls(&shared.overload, encryption, stream));
-        accepting.await.map(Some)
-    };
-    let accepted = tokio::select! {
-        accepted = tokio::time::timeout(timeout, accepting) => accepted,
-        () = handshake.evicted() => return,
-        () = shared.tasks.stopping.cancelled() => return,
-    };
-    let failed = match accepted {
-        Ok(Ok(Some(stream))) => {
-            let reuse = Reuse::KeepAlive;
-            let serving = pin!(serve(shared, router, stream, handshake, permits, reuse));
-            return shared.overload.connections.run(serving).await;
-        }
-        Ok(Ok(None)) => "the client sent plain text".to_owned(),
-        Ok(Err(error)) => error.to_string(),
-        Err(_) => "the handshake timed out".to_owned(),
-    };
-    metrics::counter!("gateway_tls_handshakes_failed_total").increment(1);
-    tracing::debug!(error = failed, "a TLS handshake failed");
 }
 
-/// What becomes of a connection after its first response.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reuse {
-    KeepAlive,
-    Close,
-}
-
-/// Serves a connection's HTTP requests until it closes or is upgraded.
+/// Serves a connection's HTTP requests until it closes or is upgraded. A probe skips the queue, for one request.
 async fn serve<I>(
     shared: &Shared,
     router: Router,
     stream: I,
     handshake: Handshake,
     (permit, peer): (ConnectionPermit, Peer),
-    reuse: Reuse,
+    is_probe: bool,
 ) where
     I: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
@@ -293,14 +296,17 @@ async fn serve<I>(
         false => header_timeout_ms,
     };
     let router = TowerToHyperService::new(router);
-    let has_request = AtomicBool::new(false);
+    let (has_request, is_responding) = (AtomicBool::new(false), &AtomicBool::new(false));
     let exchanges = Exchanges::of(&peer);
     let service = service_fn(|request: hyper::Request<Incoming>| {
         let mut request = request.map(Body::new);
         if !has_request.swap(true, Ordering::Relaxed) {
             handshake.finish();
-            request.extensions_mut().insert(FirstRequest);
         }
+        // An upload takes many turns, which must not go before other clients' requests.
+        let body_bytes = request.body().size_hint().upper();
+        let is_small = body_bytes.is_some_and(|bytes| bytes <= HTTP_BUFFER_BYTES_MAX as u64);
+        is_responding.store(is_small, Ordering::Relaxed);
         request.extensions_mut().insert(permit.clone());
         request.extensions_mut().insert(PeerAddress(peer.address));
         request.extensions_mut().insert(peer.clone());
@@ -312,9 +318,9 @@ async fn serve<I>(
                 // The request raced with the connection's eviction. Clients retry it on another connection.
                 std::future::pending::<()>().await;
             }
-            responding
-                .await
-                .map(|response| exchanges.track_response(response))
+            let response = responding.await;
+            is_responding.store(false, Ordering::Relaxed);
+            response.map(|response| exchanges.track_response(response))
         }
     });
     let answer_timeout = Duration::from_millis(shared.settings.edge.answer_timeout_ms);
@@ -323,7 +329,7 @@ async fn serve<I>(
         .timer(TokioTimer::new())
         // This timer starts at the previous response, so it is also the keep-alive timeout.
         .header_read_timeout(Duration::from_millis(keep_alive_ms.max(header_timeout_ms)))
-        .keep_alive(reuse == Reuse::KeepAlive)
+        .keep_alive(!is_probe)
         .max_headers(HEADERS_MAX)
         .max_buf_size(HTTP_BUFFER_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service)
@@ -335,21 +341,30 @@ async fn serve<I>(
             std::future::pending::<()>().await;
         }
     };
-    let result = tokio::select! {
-        result = connection.as_mut() => result,
-        () = handshake.evicted() => return,
-        () = first_request_timeout => return,
-        () = exchanges.evicted() => {
-            connection.as_mut().graceful_shutdown();
-            // The replacing connection is already open, so skip the graceful shutdown if it would block.
-            let _ = connection.as_mut().now_or_never();
-            return;
+    let serving = pin!(async {
+        tokio::select! {
+            result = connection.as_mut() => result,
+            () = handshake.evicted() => Ok(()),
+            () = first_request_timeout => Ok(()),
+            () = exchanges.evicted() => {
+                connection.as_mut().graceful_shutdown();
+                // The replacing connection is already open, so skip the graceful shutdown if it would block.
+                connection.as_mut().now_or_never().unwrap_or(Ok(()))
+            }
+            // Finish the request in progress.
+            () = shared.tasks.stopping.cancelled() => {
+                connection.as_mut().graceful_shutdown();
+                connection.await
+            }
         }
-        // Finish the request in progress.
-        () = shared.tasks.stopping.cancelled() => {
-            connection.as_mut().graceful_shutdown();
-            connection.await
-        }
+    });
+    let class = || match is_responding.load(Ordering::Relaxed) {
+        true => Class::Finishing,
+        false => Class::Connected,
+    };
+    let result = match is_probe {
+        true => serving.await,
+        false => shared.admission.queue.run(serving, class).await,
     };
     if let Err(error) = result {
         tracing::debug!(%error, "an HTTP connection ended");
@@ -377,6 +392,21 @@ mod tests {
             let (stream, _) = listener.accept().await.expect("accepted");
             assert_eq!(is_probe(&stream).await, expected, "{line}");
         }
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_client_that_hangs_up_is_noticed_behind_its_unread_bytes() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
+        let address = listener.local_addr().expect("an address");
+        let mut client = TcpStream::connect(address).await.expect("connected");
+        let (stream, _) = listener.accept().await.expect("accepted");
+        client.write_all(&[22, 3, 1]).await.expect("sent");
+        assert!(tls::is_tls(&stream).await.expect("read"));
+        assert_eq!(hung_up(&stream).now_or_never(), None);
+        drop(client);
+        let noticed = timeout(Duration::from_secs(60), hung_up(&stream));
+        noticed.await.expect("the close wakes the task");
     }
 
     #[test]

@@ -14,7 +14,7 @@ use grid::CommandClass;
 use processing_unit::units::{self, Address};
 use serde::Serialize;
 
-use super::overload::Priority;
+use super::admission::Class;
 use super::pong;
 use super::session::Session;
 use super::watches::TAKES_PER_CONNECTION_MAX;
@@ -66,19 +66,19 @@ fn possible_topics(ungrouped: Option<&Address>) -> Vec<Topic> {
     both.unwrap_or_default()
 }
 
-fn priority_of(request: &Request<'_>) -> Priority {
+fn class_of(request: &Request<'_>) -> Class {
     match request {
-        Request::Call(call_message) => Priority::of(call_message.call.class),
+        Request::Call(call_message) => Class::of(call_message.call.class, true),
         // The own topic reports a payment's result. A resume is cheaper than the snapshot that a late client would need.
         Request::Subscribe { topic, from, .. } if topic.is_own() || from.is_some() => {
-            Priority::Finishing
+            Class::Finishing
         }
-        Request::Subscribe { .. } | Request::Watch(_) => Priority::Connected,
-        // Each command of a batch has its own priority.
+        Request::Subscribe { .. } | Request::Watch(_) => Class::Connected,
+        // Each command of a batch has its own class.
         Request::Unsubscribe { .. }
         | Request::Ping
         | Request::Authenticate { .. }
-        | Request::Batch(_) => Priority::Finishing,
+        | Request::Batch(_) => Class::Finishing,
     }
 }
 
@@ -152,7 +152,7 @@ impl Session {
             }
             Request::Call(call_message) => self.start_call(&envelope, call_message, text.len()),
             Request::Batch(calls) => {
-                let permit = match self.shared.admission.admit(CommandClass::New, text.len()) {
+                let permit = match self.shared.work_limit.admit(CommandClass::New, text.len()) {
                     Ok(permit) => permit,
                     Err(failure) => return self.reject(kind, envelope.id, failure),
                 };
@@ -174,7 +174,7 @@ impl Session {
             let reply = work::reply(&self.shared, (id, call), result, received);
             return self.socket.push(reply.into_wire());
         }
-        let permit = match self.shared.admission.admit(call.class, bytes) {
+        let permit = match self.shared.work_limit.admit(call.class, bytes) {
             Ok(permit) => permit,
             Err(failure) => return self.reject(RequestKind::Call(call.number), id, failure),
         };
@@ -233,10 +233,8 @@ impl Session {
 
     /// Checks the queueing delay and the rate limits of the IP address and the user, and authorises the request.
     fn admit_request(&self, request: &Request<'_>) -> Result<(), Failure> {
-        let priority = priority_of(request);
-        self.shared
-            .overload
-            .admit(priority, self.caller.address, &self.shared.edge.rng)?;
+        let (user, rng) = (Some(self.caller.user), &self.shared.edge.rng);
+        self.shared.admission.admit(class_of(request), user, rng)?;
         let (action, call_message) = match request {
             Request::Call(call_message) => (call_message.call.action, Some(call_message)),
             Request::Subscribe { topic, .. }

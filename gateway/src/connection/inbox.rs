@@ -17,7 +17,8 @@ pub trait Inbox: Send {
 
     fn take(&self) -> Option<Bytes>;
 
-    /// Whether the caller's wait has ended since the last call. Their next requests then pass despite an overload.
+    /// Whether the message that was just taken ends the caller's wait. The caller then has priority under overload, until the
+    /// inbox's next message or the end of the connection.
     fn take_admission(&self) -> bool;
 
     fn close(&self, connection: SubscriberKey);

@@ -14,7 +14,6 @@
 
 pub(crate) mod accept;
 mod admission;
-mod arrivals;
 mod connections;
 mod console_socket;
 mod dispatch;
@@ -23,22 +22,20 @@ mod goodbye;
 pub mod http;
 mod in_flight;
 pub mod inbox;
-mod overload;
 mod pong;
 pub(crate) mod prober;
 mod readiness;
-mod run_queue;
 mod session;
 mod socket;
-mod standing_queue;
 pub(crate) mod tls;
 mod transport;
 mod unread_fields;
 mod upgrade;
 mod watches;
 mod work;
+mod work_limit;
 
 pub(crate) use admission::Admission;
 pub(crate) use connections::Connections;
-pub(crate) use overload::Overload;
 pub(crate) use readiness::Readiness;
+pub(crate) use work_limit::WorkLimit;

@@ -15,6 +15,7 @@ use std::time::Duration;
 use processing_unit::units::limits::VALUE_BYTES_MAX;
 use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::tungstenite::Message;
+use uuid::Uuid;
 
 use super::dispatch::TopicRequest;
 use super::fast_read::SHORT_FRAME_BYTES_MAX;
@@ -33,6 +34,7 @@ use crate::protocol::message;
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::quotas::has_staff_role;
 use crate::shared::Shared;
+use crate::topics::subscribers::SubscriberKey;
 use crate::topics::{EndReason, Outlet};
 
 /// The burst size of a connection's message rate limit.
@@ -126,6 +128,15 @@ fn with_envelope(bytes_max: usize) -> usize {
     }
 }
 
+/// Grants or ends the priority that a connection's inbox gives its user.
+fn set_priority(shared: &Shared, (user, connection_id): SubscriberKey, is_admitted: bool) {
+    let reason = Uuid::from_u128(connection_id.into());
+    match is_admitted {
+        true => shared.admission.prioritise(user, reason, Duration::MAX),
+        false => shared.end_priority(user, reason),
+    }
+}
+
 /// Serves an upgraded connection until it ends.
 pub(super) async fn run(
     shared: Arc<Shared>,
@@ -186,6 +197,7 @@ pub(super) async fn run(
     drop(in_flight);
     if let Some(inbox) = inbox {
         inbox.close((caller.user, connection_id));
+        set_priority(&shared, (caller.user, connection_id), false);
     }
     // From here on, only pending frames and the goodbye are written. A slow consumer's pending frames are dropped.
     outlet.end(match cause {
@@ -249,14 +261,14 @@ impl Session {
             }
             if let Some(inbox) = &self.inbox {
                 inbox.register(cx.waker());
-                if inbox.take_admission() {
-                    self.shared.prioritise(&self.caller);
-                }
             }
             while self.socket.blocked_since.is_none()
-                && let Some(message) = self.inbox.as_ref().and_then(|inbox| inbox.take())
+                && let Some(inbox) = &self.inbox
+                && let Some(message) = inbox.take()
             {
                 progressed = true;
+                let key = (self.caller.user, self.connection_id);
+                set_priority(&self.shared, key, inbox.take_admission());
                 self.socket.push_text(&message);
             }
             if let Some(watches) = &mut self.watches {
@@ -265,7 +277,7 @@ impl Session {
             progressed |= self.take_events();
             // A log entry completes many requests at once. All of their replies are built before the first is written, because each
             // write evicts this code from the processor's caches. Behind a queue, that would cost the reply a second wait.
-            if has_reply && !is_resumed && !self.shared.overload.connections.has_waiters() {
+            if has_reply && !is_resumed && !self.shared.admission.queue.has_waiters() {
                 self.has_yielded = true;
                 cx.waker().wake_by_ref();
                 return Poll::Pending;

@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{HeaderMap, Method, Request, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use grid::CommandClass;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
@@ -14,9 +15,9 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio_rustls::server::TlsStream;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
+use super::admission::Class;
 use super::http::Problem;
 use super::http::problem::problem;
-use super::overload::Priority;
 use super::session;
 use super::transport::Transport;
 use crate::auth::PeerAddress;
@@ -40,17 +41,17 @@ pub(crate) async fn upgrade(
     let peer = request.extensions().get::<PeerAddress>().copied();
     let address = shared.identity.address_of(peer, request.headers());
     let query = request.uri().query();
-    let mut parameters = query.unwrap_or_default().split('&');
-    // A ticket's holder was admitted a moment ago, and would need a new ticket and a new handshake after a rejection.
-    let priority = match parameters.any(|one| one.starts_with("ticket=")) {
-        true => Priority::Connected,
-        false => Priority::NewConnection,
-    };
-    shared.overload.admit(priority, address, &shared.edge.rng)?;
     let identifying = shared
         .identity
         .authenticate_upgrade(request.headers(), query, address);
     let caller = identifying.await?;
+    // A ticket's holder was admitted a moment ago, and would need a new ticket and a new handshake after a rejection.
+    let mut parameters = query.unwrap_or_default().split('&');
+    if !parameters.any(|one| one.starts_with("ticket=")) {
+        let class = Class::of(CommandClass::New, !caller.is_anonymous);
+        let user = Some(caller.user);
+        shared.admission.admit(class, user, &shared.edge.rng)?;
+    }
     let peer = request.extensions_mut().remove::<Peer>();
     let quota = match &peer {
         Some(peer) => shared.edge.socket(peer, &caller)?,
@@ -77,7 +78,11 @@ pub(crate) async fn upgrade(
             read,
             (caller, quota)
         ));
-        shared.overload.connections.run(serving).await;
+        shared
+            .admission
+            .queue
+            .run(serving, || Class::Connected)
+            .await;
     });
     let protocol = offers_subprotocol.then_some([(header::SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL)]);
     Ok((protocol, switching_protocols(&accept)).into_response())

@@ -13,8 +13,8 @@ use serde_json::json;
 use tokio::time::Instant;
 use tracing::Instrument;
 
-use super::admission::WorkPermit;
 use super::unread_fields;
+use super::work_limit::WorkPermit;
 use crate::auth::Caller;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::large::LargeRequest;

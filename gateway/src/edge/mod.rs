@@ -18,7 +18,7 @@
 //! Invariants: every table is bounded; charging a message needs no lock and no lookup; every rejection is `rate_limited` with a retry
 //! delay. Exempt addresses (this machine's by default) have none of these limits.
 //!
-//! This module does not limit the gateway's total load (see `admission` and `connections_max`) or the traffic of one
+//! This module does not limit the gateway's total load (see `connection::admission` and `connections_max`) or the traffic of one
 //! connection (see `connection::session`).
 //!
 //! A slot is one unit of the limit on an address's or a user's open connections.
@@ -188,7 +188,7 @@ fn networks(texts: &[String]) -> Vec<Network> {
 
 /// The key of one subscriber: a whole IPv4 address, or the /64 prefix of an IPv6 address. They cannot collide, because
 /// the upper 64 bits of an IPv4 key are zero.
-fn key_of(address: IpAddr) -> u128 {
+pub(crate) fn key_of(address: IpAddr) -> u128 {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_ipv6_mapped().to_bits(),
         IpAddr::V6(address) => address.to_bits() >> 64 << 64,

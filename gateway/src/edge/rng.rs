@@ -16,7 +16,7 @@ pub struct Rng {
 }
 
 impl Rng {
-    pub(super) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         let counter = AtomicU64::new(0);
         Self { seed, counter }
     }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use app_api_core::calls::builders::execute;
+use app_api_core::calls::builders::{execute, submit};
 use app_api_core::calls::context::check_visible;
-use app_api_core::calls::domains::answer_json;
+use app_api_core::calls::domains::{answer_json, client_json};
 use app_api_core::calls::{
     DomainResponse, DomainResult, answer, as_caller, basic_command, basic_command_with, command,
     command_with, fingerprint_of, forward, own_query, query, query_entity, query_with, refused,
@@ -20,10 +20,11 @@ use app_rules::ticketing::order::{
     TicketsReturned, TransferTicket, UndoCheckIn,
 };
 use app_rules::ticketing::show::{self, HoldPricesQuery, Right};
-use app_rules::{LEVEL_CHECKOUT_QUEUE, LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, TicketId};
+use app_rules::{HoldId, LEVEL_CHECKOUT_QUEUE, LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY, TicketId};
 use gateway::Failure;
 use gateway::calls::Permission::{LoggedIn, Owner, PublicByDefault};
 use gateway::calls::{Call, CallContext};
+use gateway::convert::now;
 use gateway::quotas::{Meter, Quota};
 use grid::Read;
 use tickets::{ScanError, TicketSigner};
@@ -98,9 +99,23 @@ async fn check_out(context: CallContext<'_>, (): (), sent: Checkout) -> DomainRe
     if till::has_minimum_amounts(context.shared) {
         check_amount(context, &sent).await?;
     }
-    let order: DomainResult<Order> = forward(context, sent.into()).await;
-    // The buyer returns from the provider with ordinary reads on new connections.
-    order.inspect(|_| context.shared.prioritise(&context.by.caller))
+    let done = submit(&context, None, context.by.caller.actor(), sent.into())?.await?;
+    if let domains::Done::Tickets(order::Done::Order(order)) = &done {
+        prioritise(context, order);
+    }
+    Ok(client_json(&done).into())
+}
+
+/// Gives the buyer of an open order priority for the time that they have to pay. They return from the provider with ordinary reads.
+fn prioritise(context: CallContext<'_>, order: &Order) {
+    let (shared, buyer) = (context.shared, context.by.user());
+    if let Some(pay_until) = order.pay_until.filter(|_| order.stage.is_open()) {
+        // The wait for the payment page is added to the deadline once the page opens.
+        let waited_ms = order
+            .queued
+            .map_or(0, |queued| now().millis_since(queued.since.0));
+        shared.prioritise(buyer, order.order_id.0, pay_until.0 + waited_ms);
+    }
 }
 
 /// Rejects a checkout that leaves less to pay than the provider can charge, before it becomes a declined order.
@@ -137,17 +152,33 @@ async fn checkout_queue(
         .grid()
         .require(LEVEL_CHECKOUT_QUEUE, "`checkout_queue`")?;
     let (entity, by) = (query.event_id.0, context.by.caller.actor());
+    let order_id = query.order_id;
     let query = order::Query::Queue { query, by };
     match query_entity(context, entity, query.into()).await? {
         Answer::Tickets(order::Answer::Queue(Some(queue))) => {
-            // The buyer may have checked out at another gateway.
-            context.shared.keep_prioritised(&context.by.caller);
+            if let Some(order_id) = order_id.filter(|_| queue.ahead.is_some()) {
+                renew_priority(context, order_id).await;
+            }
             Ok(queue)
         }
         Answer::Tickets(order::Answer::Queue(None)) => Err(Failure::not_found(
             "name one of your orders in `order_id`, or an event whose staff you belong to",
         )),
         _ => Err(Failure::unexpected("expected a checkout queue")),
+    }
+}
+
+/// A waiting order's deadline moves, and its buyer may have checked out at another gateway. Staff read the same queue, and so
+/// the order must be among the caller's own.
+async fn renew_priority(context: CallContext<'_>, order_id: HoldId) {
+    let user = context.by.user();
+    let query = order::Query::Own { user }.into();
+    // After a failure the earlier priority stays, and the buyer's next poll renews it.
+    if let Ok((Answer::Tickets(order::Answer::Own(own)), _)) =
+        answer(context.grid(), user.0, query, Read::Stale).await
+        && let Some(order) = own.orders.iter().find(|order| order.order_id == order_id)
+    {
+        prioritise(context, order);
     }
 }
 

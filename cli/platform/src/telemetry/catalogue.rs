@@ -285,7 +285,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count gateway_connections [] "open client connections"
             Counter Count gateway_refused_connections_total [] "connections rejected at the connection limit"
             Gauge Seconds gateway_queue_delay_seconds [queue: connections handshakes] "how long the oldest ready connection has waited for the processor"
-            Counter Count gateway_shed_total [work: connected new_connection handshake] "requests and TLS handshakes rejected for queueing delay"
+            Counter Count gateway_shed_total [work: connected new_connection handshake] "requests and new visitors rejected for queueing delay"
             Counter Count gateway_slow_disconnects_total [] "clients disconnected for reading too slowly"
             Counter Count gateway_feed_changes_total [] "change events that the gateway received from the partitions"
             Counter Count gateway_cache_hits_total [] "queries with `read=stale` that the gateway answered from its cache"

@@ -1,4 +1,4 @@
-//! Authenticates and authorises a request before its handler runs.
+//! Authenticates, admits and authorises a request before its handler runs.
 //!
 //! Admin routes pass their own guard first. An operator may name the user for whom they act.
 
@@ -6,6 +6,7 @@ use axum::extract::{MatchedPath, Request};
 use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use grid::CommandClass;
 
 use super::calls::cost;
 use super::problem::{Problem, no_method};
@@ -14,6 +15,7 @@ use crate::admin::routes::PREFIX;
 use crate::auth::authorisation::{self, RoutePermission};
 use crate::auth::{Caller, Identified, PeerAddress};
 use crate::calls::{Call, RawRequest};
+use crate::connection::admission::Class;
 use crate::effects;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
@@ -23,7 +25,7 @@ use crate::units::routes::{FIND_PATH, HANDLER_PATH};
 /// Forwards the request with its [`Identified`] caller, or responds with the rejection.
 pub(super) async fn identify(
     shared: &Shared,
-    call: Option<&Call>,
+    (call, class): (Option<&Call>, Option<CommandClass>),
     mut request: Request,
     next: Next,
 ) -> Response {
@@ -32,7 +34,7 @@ pub(super) async fn identify(
         Err(failure) => return Problem::from(failure).into_response(),
     };
     let (mut parts, body) = request.into_parts();
-    let identified = identified(shared, call, &parts).await;
+    let identified = identified(shared, (call, class), &parts).await;
     let response = match identified {
         Ok(identified) => {
             parts.extensions.insert(identified);
@@ -48,7 +50,7 @@ pub(super) async fn identify(
 
 async fn identified(
     shared: &Shared,
-    call: Option<&Call>,
+    (call, class): (Option<&Call>, Option<CommandClass>),
     request: &Parts,
 ) -> Result<Identified, Problem> {
     let peer = request.extensions.get::<PeerAddress>().copied();
@@ -90,6 +92,12 @@ async fn identified(
         .identity
         .authenticate(&request.headers, address)
         .await?;
+    // Every page needs the description of the login, which is as cheap as a rejection. A logout finishes a session.
+    if let Some(class) = class.filter(|_| !matches!(path, "/v1/login" | "/v1/logout")) {
+        let user = caller.map(|caller| caller.user);
+        let class = Class::of(class, user.is_some());
+        shared.admission.admit(class, user, &shared.edge.rng)?;
+    }
     let allowed = shared.identity.authorise(caller.as_ref(), address, action);
     if let Err(failure) = &allowed {
         let (app, sent) = (&shared.app, RawRequest::Query(&request.uri));

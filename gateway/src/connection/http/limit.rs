@@ -5,7 +5,7 @@
 //! clones and boxes all layers within it.
 
 use axum::extract::Request;
-use axum::http::{HeaderName, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
@@ -49,7 +49,24 @@ pub(super) async fn limit(shared: SharedState, request: Request, next: Next) -> 
     if let Some(response) = early_response(&shared, None, cors.as_ref(), &request) {
         return with_headers(response, cors);
     }
+    // Behind a proxy, a visit begins with its page instead of a handshake.
+    let peer = request.extensions().get::<PeerAddress>().copied();
+    if peer.is_some_and(|peer| shared.edge.is_proxy(peer.0)) && accepts_html(request.headers()) {
+        let client = shared.identity.address_of(peer, request.headers());
+        // Boxed, so that the future of a file's request stays small.
+        if let Err(failure) = Box::pin(shared.admission.visitor_turn(client)).await {
+            return with_headers(Problem::from(failure).into_response(), cors);
+        }
+    }
     with_headers(next.run(request).await, cors)
+}
+
+/// Whether a request is a browser's navigation.
+pub(super) fn accepts_html(headers: &HeaderMap) -> bool {
+    let accepted = headers.get_all(header::ACCEPT).iter();
+    accepted
+        .filter_map(|value| value.to_str().ok())
+        .any(|value| value.contains("text/html"))
 }
 
 /// The middleware of all other routes.

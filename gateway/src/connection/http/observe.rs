@@ -1,4 +1,4 @@
-//! The stage for API requests, but not pages: request IDs, admission control, metrics and common response headers.
+//! The stage for API requests, but not pages: request IDs, the limit on work in flight, metrics and common response headers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,8 +18,7 @@ use super::problem::Problem;
 use crate::auth::PeerAddress;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::Call;
-use crate::connection::admission::WorkPermit;
-use crate::connection::overload::{FirstRequest, Priority};
+use crate::connection::work_limit::WorkPermit;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::observe::tracer::RequestSpan;
@@ -46,7 +45,7 @@ impl TakeWait {
     }
 }
 
-/// Checks the request's origin, applies admission control, records metrics and adds the common response headers.
+/// Checks the request's origin, limits the work in flight, records metrics and adds the common response headers.
 pub(super) async fn observe(
     shared: &Shared,
     call: Option<&Call>,
@@ -79,10 +78,12 @@ pub(super) async fn observe(
     }
     let (uri, headers) = (request.uri(), request.headers());
     let mut response = if shared.identity.admits_origin(peer, uri, headers) {
-        match admit(shared, call, &request) {
+        let class = class_of(shared, call, uri.path());
+        match limit_work(shared, class, &request) {
             Ok(permit) => {
                 // Boxed, because the enclosing future would otherwise store this one twice.
-                let serving = Box::pin(identify(shared, call, request, next)).instrument(span);
+                let serving =
+                    Box::pin(identify(shared, (call, class), request, next)).instrument(span);
                 let response = match traced {
                     Some((traced, ..)) => Box::pin(traced.context.scope(serving)).await,
                     None => serving.await,
@@ -159,23 +160,21 @@ fn is_client_api(path: &str) -> bool {
     path.starts_with("/v1/")
 }
 
-/// Admits a request by the queueing delay and its announced length. Routes outside the client API are exempt, so that the grid
-/// can still be monitored under overload.
-fn admit(
+/// `None` for a route outside the client API. Those are never rejected, so that the grid can still be monitored under overload.
+fn class_of(shared: &Shared, call: Option<&Call>, path: &str) -> Option<CommandClass> {
+    let class = || call.map_or_else(|| shared.app.route_class(path), |call| call.class);
+    is_client_api(path).then(class)
+}
+
+/// Counts a request and its announced length as work in flight.
+fn limit_work(
     shared: &Shared,
-    call: Option<&Call>,
+    class: Option<CommandClass>,
     request: &Request,
 ) -> Result<Option<WorkPermit>, Failure> {
-    let path = request.uri().path();
-    if !is_client_api(path) {
+    let Some(class) = class else {
         return Ok(None);
-    }
-    let class = call.map_or_else(|| shared.app.route_class(path), |call| call.class);
-    let is_first = request.extensions().get::<FirstRequest>().is_some();
-    let priority = priority_of(path, class, is_first);
-    let peer = request.extensions().get::<PeerAddress>().copied();
-    let address = shared.identity.address_of(peer, request.headers());
-    shared.overload.admit(priority, address, &shared.edge.rng)?;
+    };
     let announced = request
         .headers()
         .get(header::CONTENT_LENGTH)
@@ -188,35 +187,12 @@ fn admit(
         None if has_body => longest,
         None => 0,
     };
-    shared.admission.admit(class, bytes).map(Some)
-}
-
-fn priority_of(path: &str, class: CommandClass, is_first: bool) -> Priority {
-    match Priority::of(class) {
-        // Every page needs the description of the login, which is as cheap as a rejection. A logout finishes a session.
-        _ if matches!(path, "/v1/login" | "/v1/logout") => Priority::Finishing,
-        Priority::Connected if is_first => Priority::NewConnection,
-        priority => priority,
-    }
+    shared.work_limit.admit(class, bytes).map(Some)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_new_connection_lowers_only_the_priority_of_new_work() {
-        let both =
-            |path: &str, class| [false, true].map(|is_first| priority_of(path, class, is_first));
-        let lowered = [Priority::Connected, Priority::NewConnection];
-        assert_eq!(both("/v1/events", CommandClass::New), lowered);
-        let finishing = [Priority::Finishing; 2];
-        assert_eq!(
-            both("/v1/orders/refresh", CommandClass::Draining),
-            finishing
-        );
-        assert_eq!(both("/v1/login", CommandClass::New), finishing);
-    }
 
     #[test]
     fn only_a_take_that_asks_to_wait_is_not_timed() {

@@ -69,11 +69,7 @@ async fn fallback(State(shared): State<Arc<Shared>>, request: Request) -> Respon
     {
         return backend.serve(request).await;
     }
-    let accepted = request.headers().get_all(header::ACCEPT).iter();
-    let is_browser = accepted
-        .filter_map(|value| value.to_str().ok())
-        .any(|value| value.contains("text/html"));
-    if is_browser
+    if limit::accepts_html(request.headers())
         && *request.method() == Method::GET
         && let Some(page) = shared.app.not_found_page(request.headers())
     {

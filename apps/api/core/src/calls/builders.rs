@@ -189,7 +189,7 @@ pub fn execute<'a>(
 
 /// Without a `fingerprint`, the command is the client's own, and has that of [`fingerprint_of`]. The future holds only the
 /// encoded command.
-pub(crate) fn submit<'a>(
+pub fn submit<'a>(
     context: &'a CallContext<'a>,
     fingerprint: Option<&str>,
     by: Actor,

@@ -22,6 +22,7 @@ use crate::calls::context::ContextExt;
 use crate::convert;
 use crate::protocol::amount::MoneyView;
 use crate::protocol::body::{ConfirmBody, HoldBody};
+use crate::protocol::codes::WAITING_ROOM_REQUIRED;
 use crate::protocol::forms::Time;
 use crate::protocol::view::TicketView;
 use crate::roles::{BIDDER, BUYERS, CASHIER, PAYERS};
@@ -97,6 +98,10 @@ async fn hold_seats(
     if needs_confirmation(&held) || is_used_up(&held) {
         // Boxed, so that the future of every other hold stays small.
         held = Box::pin(hold_again(context, (event_id, origin), choice, held)).await;
+    }
+    // Only the partition knows that a pass has been used up.
+    if matches!(&held, Err(failure) if failure.code == WAITING_ROOM_REQUIRED) {
+        context.shared.end_priority(context.by.user(), event_id);
     }
     let hold_id = held.as_ref().map_or(Uuid::nil(), |held| held.hold_id);
     let purchases = &context.shared.core().purchases;
@@ -223,6 +228,10 @@ async fn confirm_hold(
         fetch_bought(context, event, hold).await
     };
     let failure = confirmed.as_ref().err();
+    if failure.is_none() {
+        shared.end_priority(requester.user(), event_id);
+        shared.end_priority(requester.user(), hold_id);
+    }
     let purchases = &shared.core().purchases;
     purchases.note(&requester.caller, "confirm", (event_id, hold_id), failure);
     if shared.identity.audit().is_some() {
@@ -353,7 +362,10 @@ async fn release_hold(
     };
     let reply = context.grid().execute_box_office(operation, command);
     match reply.await? {
-        box_office::Reply::Released { seats } => Ok(Released { released: seats }),
+        box_office::Reply::Released { seats } => {
+            context.shared.end_priority(context.by.user(), hold_id);
+            Ok(Released { released: seats })
+        }
         _ => Err(Failure::unexpected(
             "expected the reply to releasing a hold",
         )),

@@ -8,4 +8,5 @@ pub(crate) mod holds;
 pub(crate) mod orders;
 pub(crate) mod ownership;
 pub(crate) mod phones;
+mod priority;
 pub(crate) mod waiting_room;

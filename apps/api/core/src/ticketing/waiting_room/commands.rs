@@ -270,8 +270,10 @@ pub(crate) fn check_pass(
     };
     let user = context.by.user().0;
     match pass::check(&context.shared.core().signer, pass, event_id, user, now()) {
-        Ok(()) => {
-            context.shared.prioritise(&context.by.caller);
+        Ok(expires_at) => {
+            context
+                .shared
+                .prioritise(context.by.user(), event_id, expires_at);
             Ok(())
         }
         Err(PassError::Invalid) => refused("pass_invalid"),

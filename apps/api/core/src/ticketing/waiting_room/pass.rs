@@ -42,14 +42,14 @@ pub(super) enum PassError {
     Expired,
 }
 
-/// Checks that the pass is for this user and event, and has not expired.
+/// Checks that the pass is for this user and event, and has not expired. Returns when it expires.
 pub(super) fn check(
     signer: &TicketSigner,
     text: &str,
     event_id: Uuid,
     user: Uuid,
     now: Timestamp,
-) -> Result<(), PassError> {
+) -> Result<Timestamp, PassError> {
     let bytes = URL_SAFE_NO_PAD
         .decode(text)
         .map_err(|_| PassError::Invalid)?;
@@ -64,7 +64,7 @@ pub(super) fn check(
     if expires_at <= now {
         return Err(PassError::Expired);
     }
-    Ok(())
+    Ok(expires_at)
 }
 
 #[cfg(test)]
@@ -83,7 +83,7 @@ mod tests {
         let signer = TicketSigner::new(&[7; 32]);
         let pass = issue(&signer, EVENT, ANNA, at(1_000));
         let check = |event, user, now| check(&signer, &pass, event, user, at(now));
-        assert_eq!(check(EVENT, ANNA, 999), Ok(()));
+        assert_eq!(check(EVENT, ANNA, 999), Ok(at(1_000)));
         assert_eq!(check(EVENT, ANNA, 1_000), Err(PassError::Expired));
         assert_eq!(check(EVENT, EVENT, 999), Err(PassError::Invalid));
         assert_eq!(check(ANNA, ANNA, 999), Err(PassError::Invalid));

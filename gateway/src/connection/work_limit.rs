@@ -1,4 +1,4 @@
-//! Limits a gateway's in-flight requests by count and by total body size. [`super::overload`] limits their delay.
+//! Limits a gateway's in-flight requests by count and by total body size. [`super::admission`] limits their delay.
 //!
 //! The queues behind a gateway are bounded too, but each queued request also holds memory here: the message, its parsed form and
 //! the reply buffer. So the gateway rejects requests over the limit with `overloaded`. Part of the capacity is reserved for
@@ -9,15 +9,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use grid::CommandClass;
 
+use super::admission::overloaded;
 use crate::failure::Failure;
-use crate::protocol::code::ErrorCode;
 
 /// The retry delay that is returned with `overloaded`.
 const WORK_RETRY_AFTER_MS: u64 = 250;
 
 /// Counts in-flight requests and their bytes.
 #[derive(Debug)]
-pub(crate) struct Admission {
+pub(crate) struct WorkLimit {
     requests: AtomicUsize,
     bytes: AtomicUsize,
     requests_max: usize,
@@ -27,20 +27,18 @@ pub(crate) struct Admission {
 /// A request's share of the capacity, released on drop.
 #[derive(Debug)]
 pub(crate) struct WorkPermit {
-    admission: Arc<Admission>,
+    limit: Arc<WorkLimit>,
     bytes: usize,
 }
 
 impl Drop for WorkPermit {
     fn drop(&mut self) {
-        self.admission.requests.fetch_sub(1, Ordering::Relaxed);
-        self.admission
-            .bytes
-            .fetch_sub(self.bytes, Ordering::Relaxed);
+        self.limit.requests.fetch_sub(1, Ordering::Relaxed);
+        self.limit.bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
-impl Admission {
+impl WorkLimit {
     pub(crate) fn new(requests_max: usize, bytes_max: usize) -> Arc<Self> {
         Arc::new(Self {
             requests: AtomicUsize::new(0),
@@ -62,7 +60,7 @@ impl Admission {
         let requests = self.requests.fetch_add(1, Ordering::Relaxed);
         let bytes_before = self.bytes.fetch_add(bytes, Ordering::Relaxed);
         let permit = WorkPermit {
-            admission: Arc::clone(self),
+            limit: Arc::clone(self),
             bytes,
         };
         let fits = requests < class.share(self.requests_max)
@@ -70,35 +68,32 @@ impl Admission {
         if fits || requests == 0 {
             return Ok(permit);
         }
-        let (code, text) = (
-            ErrorCode::Overloaded,
-            "the gateway is overloaded: try again shortly",
-        );
-        Err(Failure::retry_after(code, text, WORK_RETRY_AFTER_MS))
+        Err(overloaded(WORK_RETRY_AFTER_MS))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::code::ErrorCode;
 
     #[test]
     fn requests_and_bytes_are_bounded_and_released() {
-        let admission = Admission::new(8, 800);
+        let limit = WorkLimit::new(8, 800);
         let taken: Vec<_> = (0..7)
-            .map(|_| admission.admit(CommandClass::New, 10).expect("room"))
+            .map(|_| limit.admit(CommandClass::New, 10).expect("room"))
             .collect();
-        let refused = admission.admit(CommandClass::New, 10).expect_err("full");
+        let refused = limit.admit(CommandClass::New, 10).expect_err("full");
         assert_eq!(refused.code, ErrorCode::Overloaded);
-        let last = admission.admit(CommandClass::Draining, 10);
+        let last = limit.admit(CommandClass::Draining, 10);
         let last = last.expect("reserved for draining calls");
         drop(taken);
-        admission
+        limit
             .admit(CommandClass::New, 700)
             .expect_err("too many bytes");
         drop(last);
-        assert_eq!(admission.bytes.load(Ordering::Relaxed), 0);
-        drop(admission.admit(CommandClass::New, 5_000).expect("alone"));
-        admission.admit(CommandClass::New, 10).expect("empty");
+        assert_eq!(limit.bytes.load(Ordering::Relaxed), 0);
+        drop(limit.admit(CommandClass::New, 5_000).expect("alone"));
+        limit.admit(CommandClass::New, 10).expect("empty");
     }
 }

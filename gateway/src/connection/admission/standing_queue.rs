@@ -2,7 +2,9 @@
 //!
 //! All four delay requests, but rejections help only against a *standing queue*: one that stays long although it is being served.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// A queue with less delay is never standing.
 pub(super) const DELAY_TARGET: Duration = Duration::from_millis(100);
@@ -10,11 +12,12 @@ pub(super) const DELAY_TARGET: Duration = Duration::from_millis(100);
 const GRACE_PERIOD: Duration = Duration::from_millis(100);
 /// One round counts at most this much towards the grace period. The process was probably not running for the rest.
 const ROUND_TIME_MAX: Duration = Duration::from_millis(50);
-/// An overload begins only with this many open connections. With fewer, the delay comes from the machine.
-const CONNECTIONS_MIN: usize = 512;
-const WAITING_TO_BEGIN_MIN: usize = 128;
+/// An overload begins only with this many open connections. With fewer, the delay comes from the machine. A proxy opens its
+/// connections only as the queue grows, so the grace period does not wait for them.
+const CONNECTIONS_MIN: u64 = 512;
+const WAITING_TO_BEGIN_MIN: u64 = 128;
 /// Rejections shorten the queue, so an overload continues with fewer.
-const WAITING_TO_CONTINUE_MIN: usize = 64;
+const WAITING_TO_CONTINUE_MIN: u64 = 64;
 /// An overload that returns within this time continues. A new grace period would let the queue grow again.
 const RECENT_OVERLOAD: Duration = Duration::from_secs(2);
 
@@ -31,8 +34,8 @@ impl StandingQueue {
         &mut self,
         now: Instant,
         delay: Duration,
-        waiting: usize,
-        connections: usize,
+        waiting: u64,
+        connections: u64,
     ) -> bool {
         let continues = self
             .last_standing
@@ -41,10 +44,7 @@ impl StandingQueue {
             true => WAITING_TO_CONTINUE_MIN,
             false => WAITING_TO_BEGIN_MIN,
         };
-        if delay < DELAY_TARGET
-            || waiting < waiting_min
-            || (!continues && connections < CONNECTIONS_MIN)
-        {
+        if delay < DELAY_TARGET || waiting < waiting_min {
             self.long = None;
             return false;
         }
@@ -53,7 +53,7 @@ impl StandingQueue {
             None => Duration::ZERO,
         };
         self.long = Some((now, passed));
-        let is_standing = continues || passed >= GRACE_PERIOD;
+        let is_standing = continues || (passed >= GRACE_PERIOD && connections >= CONNECTIONS_MIN);
         if is_standing {
             self.last_standing = Some(now);
         }
@@ -67,7 +67,7 @@ mod tests {
 
     /// Each phase has its number of rounds, their length and delay in ms, and the waiting tasks. Returns each phase's number of
     /// rounds with a standing queue.
-    fn standing_rounds<const N: usize>(phases: [(usize, u64, u64, usize); N]) -> [usize; N] {
+    fn standing_rounds<const N: usize>(phases: [(usize, u64, u64, u64); N]) -> [usize; N] {
         let (mut queue, mut now) = (StandingQueue::default(), Instant::now());
         phases.map(|(rounds, round_ms, delay_ms, waiting)| {
             let mut standing = 0;
