@@ -1,4 +1,5 @@
-# The backend of your ingress or load balancer, which must pass WebSockets on and accept bodies of 25 MB.
+# The backend of your ingress or load balancer, which must pass WebSockets on, accept bodies of 25 MB, and choose the pod by a
+# hash of the client's address. docs/operating/deploy.md has all requirements.
 apiVersion: v1
 kind: Service
 metadata:
