@@ -134,13 +134,19 @@ def arrivals(part: Any) -> list[Row]:
 
 
 def overload(part: Any) -> list[Row]:
-    [run] = part["runs"][OURS]
+    [routes] = part["runs"][OURS]
+    rows = [Row("clients", part["settings"]["clients"], least=12_000)]
+    for route, run in routes.items():
+        rows += [Row(f"{route}: {row.title}", row.value, row.most, row.least) for row in overload_route(run)]
+    return rows
+
+
+def overload_route(run: Any) -> list[Row]:
     capacity, obeying, normal_s = run["capacity"]["succeeded_per_s"], run["obeying"], run["calm"]["afterwards"]["p95_s"]
     rows = [
-        Row("clients", part["settings"]["clients"], least=12_000),
         Row("clients that failed", sum(own["failed_clients"] for own in run.values()), most=0),
         Row("capacity, requests/s", capacity),
-        Row("successes, % of the capacity", 100 * obeying["succeeded_per_s"] / capacity, least=80),
+        Row("successes, % of the capacity", 100 * obeying["succeeded_per_s"] / capacity, least=90),
         Row("rejections", obeying["rejection"]["count"], least=1),
         Row("of them without a response", obeying["unanswered"]),
         Row("rejection at p99, s", obeying["rejection"]["p99_s"], most=0.5),
@@ -149,10 +155,10 @@ def overload(part: Any) -> list[Row]:
     ]
     for name in ("obeying", "ignoring"):
         rows += [
-            Row(f"{name} `Retry-After`: cores used", run[name]["cores"], most=0.55),
-            Row(f"{name}: elections", run[name]["elections"], most=0),
-            Row(f"{name}: failed probes", run[name]["failed_probes"], most=0),
-            Row(f"{name}: slowest probe, s", run[name]["slowest_probe_s"], most=PROBE_TIMEOUT_S),
+            Row(f"cores used, {name} `Retry-After`", run[name]["cores"], most=0.55),
+            Row(f"elections, {name}", run[name]["elections"], most=0),
+            Row(f"failed probes, {name}", run[name]["failed_probes"], most=0),
+            Row(f"slowest probe, {name}, s", run[name]["slowest_probe_s"], most=PROBE_TIMEOUT_S),
         ]
     return rows
 

@@ -16,6 +16,7 @@ from microservices.process_tree import frozen
 from results import say
 
 from .deployment import Deployment, deployed, fetch
+from .proxy import deployed_behind_nginx
 from .sale import saved_on_failure, stepwise
 
 # Of all nodes together.
@@ -90,11 +91,17 @@ def surge(grid: Deployment, cores: float, arguments: str) -> dict[str, Any]:
 
 
 def run_overload(program: str, venue: str, clients: int, seconds: int) -> dict[str, Any]:
-    with saved_on_failure() as runs, deployed(program) as grid:
-        grid.grid.gateways.said("import", "venue", venue)
-        runs["calm"] = surge(grid, CORES, "--connections=1 --rate=10 --duration=5s")
-        capacity = runs["capacity"] = surge(grid, CORES, f"--connections={CAPACITY_CLIENTS} --duration={seconds}s")
-        load = f"--connections={clients} --rate={DEMAND * capacity['succeeded_per_s']:.0f} --duration={seconds}s"
-        runs["obeying"] = surge(grid, CORES, load)
-        runs["ignoring"] = surge(grid, CORES, f"{load} --ignore-retry-after")
-    return runs
+    """Each route has its own grid and its own capacity, because behind nginx the nodes do no TLS for clients."""
+    with saved_on_failure() as routes:
+        for route, deployment in (("directly", deployed), ("through nginx", deployed_behind_nginx)):
+            say(f"  {route}")
+            runs = routes[route] = {}
+            with deployment(program) as grid:
+                grid.grid.gateways.said("import", "venue", venue)
+                runs["calm"] = surge(grid, CORES, "--connections=1 --rate=10 --duration=5s")
+                runs["capacity"] = surge(grid, CORES, f"--connections={CAPACITY_CLIENTS} --duration={seconds}s")
+                rate = DEMAND * runs["capacity"]["succeeded_per_s"]
+                load = f"--connections={clients} --rate={rate:.0f} --duration={seconds}s"
+                runs["obeying"] = surge(grid, CORES, load)
+                runs["ignoring"] = surge(grid, CORES, f"{load} --ignore-retry-after")
+    return routes

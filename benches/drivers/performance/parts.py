@@ -294,7 +294,7 @@ PARTS = {
     "crowd-no-room": Part("the same without a room", partial(crowd, has_faults=True, has_room=False)),
     "purchase": Part("the cost of a whole purchase; beside d99df7a if $RELEASED is set", purchase),
     "arrivals": Part("the cost of joining a waiting room", arrivals),
-    "overload": Part("three times the capacity of capped nodes", overload),
+    "overload": Part("three times the capacity of capped nodes, directly and through nginx", overload, ("NGINX_BIN",)),
     "seat-maps": Part("the traffic and age of 5,000 seat maps", seat_maps),
     "saturated": Part("holds and bids beside bare Redis", saturated, ("REDIS",)),
     "same-sale": Part("the sale on Redis, and on Tarantool if it is installed", same_sale, ("REDIS", "BUN")),
