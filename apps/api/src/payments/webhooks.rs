@@ -127,7 +127,7 @@ async fn refresh(grid: &AppGrid, (entity, payment_id): (Uuid, Uuid), reported: R
             return false;
         };
         if let Reply::Domain(Named(Ok(domains::Done::Tickets(order::Done::Order(order))))) = &reply
-            && order.payment_reference.is_some()
+            && has_provider_payment(order)
         {
             return true;
         }
@@ -140,6 +140,16 @@ async fn refresh(grid: &AppGrid, (entity, payment_id): (Uuid, Uuid), reported: R
     level < LEVEL_RECOVERY
         || reported == Reported::Unpaid
         || list_if_lost(grid, entity, payment_id).await
+}
+
+/// Whether the grid certainly knows a payment of the order at a provider. The reply shows the order as staff see it, without the
+/// payment's reference.
+fn has_provider_payment(order: &order::Order) -> bool {
+    match order.stage {
+        order::Stage::Open | order::Stage::Promised => true,
+        order::Stage::Paid => order.counter.is_none() && order.provider_amount().minor > 0,
+        _ => false,
+    }
 }
 
 /// Has a restored grid list the payment for its operator, unless a wallet or a sale knows it. Returns whether the grid accepted that.
