@@ -7,6 +7,7 @@ mod divergence;
 mod halts;
 mod large_state;
 mod members;
+mod piggyback;
 mod replica_count;
 mod support;
 mod upgrade;

@@ -46,7 +46,6 @@ const MAY_SPAWN: &[&str] = &[
     "cli/platform/src/commands/server/node.rs",
     "cli/platform/src/recovery/offsite/",
     "data-pump/outbox/src/runner/queues.rs",
-    "data-pump/src/pump/position_report.rs",
     "data-pump/src/pump/shared.rs",
     "gateway/src/topics/delivery.rs",
     "grid/src/cluster/applier.rs",

@@ -110,14 +110,26 @@ macro_rules! states {
 
             /// The earliest deadline. Called for every hold and bid, so it avoids dynamic dispatch.
             pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-                let due = [
+                self.deadlines().flatten().min()
+            }
+
+            /// Like [`Self::next_deadline`], but the followers' deadline counts as late as they allow.
+            pub(crate) fn next_tick(&self) -> Option<Timestamp> {
+                let mut followers = self.follows.next_deadline();
+                let others = self.deadlines().flatten().filter(|at| followers.take_if(|own| *own == *at).is_none());
+                others.chain(self.follows.next_tick()).min()
+            }
+
+            /// The earliest deadline of each domain.
+            fn deadlines(&self) -> impl Iterator<Item = Option<Timestamp>> {
+                [
                     self.suspensions.next_deadline(),
                     self.auctions.next_deadline(),
                     self.sales.next_deadline(),
                     $($(self.$field.$due(),)?)*
                     self.unread.next_deadline(),
-                ];
-                due.into_iter().flatten().min()
+                ]
+                .into_iter()
             }
 
             /// The entity that `fire_next` takes next. The retry of unread messages has no entity, and is left out.

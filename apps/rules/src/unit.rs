@@ -23,7 +23,7 @@ use uuid::Uuid;
 use crate::archive::ended::{ArchiveRef, Spaces};
 use crate::auctions::saleroom;
 use crate::budget::{self, WatchList};
-use crate::common::named::Named;
+use crate::common::named::{Named, from_bytes};
 use crate::common::slots::SlotsView;
 use crate::domain::parts::{NamedViews, restore_parts};
 use crate::domain::set::DomainSet as _;
@@ -33,7 +33,7 @@ use crate::feature_level::{
     LEVEL_FAULT_ISOLATION, LEVEL_HALLS, LEVEL_NEWEST, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING,
     LEVEL_REPAIRS, LEVEL_WAITING_ROOM,
 };
-use crate::messages::{Change, Context};
+use crate::messages::{Change, Context, Notice};
 use crate::suspension;
 use crate::ticketing::origin::Wanted;
 use crate::ticketing::show::ShowSpace;
@@ -389,6 +389,14 @@ impl Space for Unit {
         }
     }
 
+    /// A buyer knows a new order from the checkout's reply, and waits for the next change: its payment page.
+    fn may_message_wait(message: &PartitionMessage) -> bool {
+        matches!(
+            from_bytes(&message.body),
+            Ok(Notice::Order(order::Notice::Changed(order))) if order.stage == order::Stage::Opening
+        )
+    }
+
     fn finish_errand(&mut self, context: Context, job: &OutboxJob, result: Option<&[u8]>) {
         self.domains.finish_job(context, job, result);
         self.domains.people.release_notifications(context);
@@ -423,6 +431,10 @@ impl Space for Unit {
 
     fn next_deadline(&self) -> Option<Timestamp> {
         self.domains.next_deadline()
+    }
+
+    fn next_tick(&self) -> Option<Timestamp> {
+        self.domains.next_tick()
     }
 
     fn next_deadline_entity(&self) -> Option<Uuid> {

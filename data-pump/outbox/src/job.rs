@@ -64,7 +64,8 @@ pub struct JobAttempt {
 pub enum Step {
     /// The job is finished, with this result.
     Done(Vec<u8>),
-    /// As `Done`, for a result that no caller waits for. It is committed later, in a batch.
+    /// As `Done`, for a result that no caller waits for. It joins the partition's next log entry. If the leader fails before
+    /// then, the job runs again.
     DoneBatched(Vec<u8>),
     /// The attempt succeeded, and the job continues after this delay.
     Again(Duration),

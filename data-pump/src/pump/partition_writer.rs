@@ -301,7 +301,9 @@ impl PartitionWriter {
         mut reader: Reader,
         stop: &mut watch::Receiver<bool>,
     ) -> Result<SessionEnd, WriterFailure> {
-        self.reporter.close().await;
+        self.reporter
+            .close(&self.shared.client, self.partition)
+            .await;
         let applied = |writer: &Self| writer.shared.client.applied_index(writer.partition);
         while let Some(applied) = applied(self)
             && applied > position.applied_index

@@ -27,6 +27,7 @@ use crate::directives::Step;
 use crate::key::PartitionId;
 use crate::partition::{ApplyError, ChangeBatch, EncodedOutcomes, Outcome, PartitionState};
 use crate::relay::Post;
+use crate::relay::messages::PartitionMessage;
 use crate::snapshot::{PartitionView, Restore, RestoreError};
 use crate::space::{EntitySize, FeedKey, Part, Preparation, SlowAnswer, Space, SpaceView};
 use crate::state_hash::StateHash;
@@ -57,6 +58,12 @@ pub trait SpaceKind: fmt::Debug + Send + Sync + 'static {
     fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {
         let _ = body;
         None
+    }
+
+    /// See [`Space::may_message_wait`].
+    fn may_message_wait(&self, message: &PartitionMessage) -> bool {
+        let _ = message;
+        false
     }
 
     /// Whether the value has this space's query type. A client of a compatible space gets its queries converted.
@@ -147,6 +154,10 @@ impl<S: Space> SpaceKind for KindOf<S> {
     fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {
         let command = codec::decode(body).ok()?;
         Some((S::name_of(&command), S::entity_of(&command)))
+    }
+
+    fn may_message_wait(&self, message: &PartitionMessage) -> bool {
+        S::may_message_wait(message)
     }
 
     fn is_own_query(&self, query: &dyn Any) -> bool {
@@ -293,8 +304,13 @@ pub trait Partition: Any + Send + Sync {
     /// See [`Space::slow_answer`].
     fn slow_answer(&self, query: &dyn Any) -> Option<SlowAnswer<AnyValue>>;
 
-    /// The earliest deadline, at which the leader must propose a tick.
+    /// See [`Space::next_deadline`].
     fn next_deadline(&self) -> Option<Timestamp>;
+
+    /// See [`Space::next_tick`].
+    fn next_tick(&self) -> Option<Timestamp> {
+        self.next_deadline()
+    }
 
     /// Computes the next part of the answer to a query; see [`Space::query_part`]. Returns `None` if the query
     /// belongs to another space.
@@ -389,6 +405,10 @@ impl<S: Space> Partition for PartitionState<S> {
 
     fn next_deadline(&self) -> Option<Timestamp> {
         self.space.next_deadline()
+    }
+
+    fn next_tick(&self) -> Option<Timestamp> {
+        self.space.next_tick()
     }
 
     fn answer(&self, query: &dyn Any, before: Option<Part<AnyValue>>) -> Option<Part<AnyValue>> {

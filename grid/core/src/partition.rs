@@ -326,7 +326,7 @@ impl<S: Space> PartitionState<S> {
         self.idempotency.bytes()
     }
 
-    /// The earliest deadline, at which the leader must propose a tick.
+    /// See [`Space::next_deadline`].
     #[must_use]
     pub fn next_deadline(&self) -> Option<Timestamp> {
         self.space.next_deadline()

@@ -135,6 +135,12 @@ pub trait Space: Default + Send + Sync + 'static {
     /// The time of the earliest deadline, such as the end of an auction or an expiry.
     fn next_deadline(&self) -> Option<Timestamp>;
 
+    /// The time at which the leader proposes a tick, unless an entry has fired the due deadlines before. A space postpones it
+    /// beyond [`Self::next_deadline`] for deadlines that no client waits for. No outcome may depend on it.
+    fn next_tick(&self) -> Option<Timestamp> {
+        self.next_deadline()
+    }
+
     /// Fires up to `limit` deadlines that are due at `context.now()`, earliest first. The remaining ones fire at the next tick.
     fn fire_due(&mut self, context: &mut ApplyContext<'_, Self::Change>, limit: usize);
 
@@ -146,6 +152,13 @@ pub trait Space: Default + Send + Sync + 'static {
         message: &PartitionMessage,
     ) {
         let _ = (context, message);
+    }
+
+    /// Whether no client waits for a message. It then waits up to a second for the next message to the same partition, so that one
+    /// entry delivers both.
+    fn may_message_wait(message: &PartitionMessage) -> bool {
+        let _ = message;
+        false
     }
 
     /// Handles the result of an outbox job. `result` is `None` if an operator dropped the job.

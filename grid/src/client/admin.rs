@@ -17,6 +17,7 @@ use crate::health::status::{NodeReport, NodeStatus, ReplicaDigest};
 use crate::health::{self, GridHealth};
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, wall_now, whole_ms};
+use crate::proposer::piggyback::Urgency;
 use crate::recovery::rebuild::{self, Rebuilt};
 use crate::replica::member::RaftMember;
 use crate::service::wire::{DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_TAKE_SNAPSHOT};
@@ -323,11 +324,14 @@ async fn snapshot_at(
         let text = "the partition's log has passed that moment: choose a later one";
         return Err(OperationError::Failed(text.to_owned()));
     }
+    member.flush().await;
     clock
         .sleep_until(Timestamp::from_millis(at.as_millis() + 1))
         .await;
     // An idle partition would never pass `at`, so propose an entry.
-    let committed = member.submit_pumped(0).ok_or(OperationError::Busy)?;
+    let committed = member
+        .submit_pumped(0, Urgency::Immediate)
+        .ok_or(OperationError::Busy)?;
     match committed.await {
         Ok(Ok(())) => {}
         Ok(Err(_)) | Err(_) => return Err(OperationError::NoLeader),

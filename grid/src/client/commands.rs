@@ -17,15 +17,17 @@ use super::doubt::Doubt;
 use super::{ATTEMPT_TIMEOUT, NodeClient, ROUTE_CHECK_PERIOD, Route, Router, SpaceClient};
 use crate::buffer_pool::pooled_bytes;
 use crate::error::{COMMAND_BYTES_MAX, GridError};
+use crate::health::status::BacklogState;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::proposer::admission::CommandClass;
-use crate::proposer::command::EncodedCommand;
-use crate::replica::member::OutcomeReceiver;
+use crate::proposer::command::{EncodedCommand, Handling};
+use crate::proposer::piggyback::Urgency;
+use crate::replica::member::{CommitReceiver, OutcomeReceiver};
 use crate::service::wire::{
-    ErasedOutcome, ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED,
+    ErasedOutcome, ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, SERVICE_EXECUTE_GATHERED,
+    SERVICE_EXECUTE_TRACED,
 };
-use crate::trace;
 use crate::transport::{PendingReply, TransportError};
 
 /// The retry delay returned to a client when the send queue to the leader's node is full.
@@ -119,20 +121,47 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         deadline: Instant,
     ) -> impl Future<Output = Result<Executed<S::Reply>, GridError>> + use<'a, S, H> {
         self.as_ref()
-            .route_command(command, deadline)
-            .map(|routed| {
-                let (encoded_outcome, doubt) = routed?;
-                // If decoding fails, the command was applied by a build whose reply this build cannot read.
-                let decoded = encoded_outcome.read(|bytes| S::wire_codec().decode_outcome(bytes));
-                let (outcome, index) = decoded.ok_or(GridError::OutcomeUnknown)?;
-                let executed = executed(command.partition, outcome, index)
-                    .map_err(|error| doubt.resolve(error))?;
-                // A transient reply is not recorded under the key, so an earlier attempt can still be applied after it.
-                match doubt.is_raised() && S::is_transient(&executed.reply) {
-                    true => Err(GridError::OutcomeUnknown),
-                    false => Ok(executed),
-                }
-            })
+            .route_command(command, Urgency::Immediate, deadline)
+            .map(|routed| decode::<S>(command.partition, routed?))
+    }
+
+    /// Like [`Self::execute_encoded`], but a busy partition's leader lets the command wait up to 50 ms for its next entry.
+    pub fn execute_piggybacked<'a>(
+        &'a self,
+        command: &'a EncodedCommand,
+        deadline: Instant,
+    ) -> impl Future<Output = Result<Executed<S::Reply>, GridError>> + use<'a, S, H> {
+        self.as_ref()
+            .route_command(command, Urgency::Gathered, deadline)
+            .map(|routed| decode::<S>(command.partition, routed?))
+    }
+
+    /// Like [`Self::execute_piggybacked`], for commands that come in crowds: they also wait here for up to 50 ms, and travel
+    /// together. Those of this client and its clones reach a partition in their order of arrival, unless they are retried or
+    /// throttled.
+    pub fn execute_gathered<'a>(
+        &'a self,
+        command: &'a EncodedCommand,
+        deadline: Instant,
+    ) -> impl Future<Output = Result<Executed<S::Reply>, GridError>> + use<'a, S, H> {
+        self.as_ref()
+            .route_gathered(command, deadline)
+            .map(|routed| decode::<S>(command.partition, routed?))
+    }
+}
+
+fn decode<S: Space>(
+    partition: PartitionId,
+    (encoded_outcome, doubt): (ErasedOutcome, Doubt),
+) -> Result<Executed<S::Reply>, GridError> {
+    // If decoding fails, the command was applied by a build whose reply this build cannot read.
+    let decoded = encoded_outcome.read(|bytes| S::wire_codec().decode_outcome(bytes));
+    let (outcome, index) = decoded.ok_or(GridError::OutcomeUnknown)?;
+    let executed = executed(partition, outcome, index).map_err(|error| doubt.resolve(error))?;
+    // A transient reply is not recorded under the key, so an earlier attempt can still be applied after it.
+    match doubt.is_raised() && S::is_transient(&executed.reply) {
+        true => Err(GridError::OutcomeUnknown),
+        false => Ok(executed),
     }
 }
 
@@ -143,7 +172,7 @@ enum PendingAttempt {
     Ended(Option<Attempt>),
 }
 
-struct SentAttempt {
+pub(super) struct SentAttempt {
     pending: PendingAttempt,
     /// `None` if no leader was known.
     route: Option<Route>,
@@ -181,13 +210,14 @@ impl Router {
     async fn route_command(
         &self,
         command: &EncodedCommand,
+        urgency: Urgency,
         deadline: Instant,
     ) -> Result<(ErasedOutcome, Doubt), GridError> {
         if command.body.len() > COMMAND_BYTES_MAX {
             return Err(GridError::CommandTooLarge);
         }
         let sent_at = monotonic_now();
-        let mut first = self.begin(command, sent_at, deadline);
+        let mut first = self.begin(command, Handling::of(urgency), sent_at, deadline);
         let until = deadline.min(sent_at + ROUTE_CHECK_PERIOD);
         let routed = match tokio::time::timeout_at(until.into(), &mut first.pending).await {
             Ok(Attempt::Done(encoded_outcome)) => (encoded_outcome, Doubt::default()),
@@ -198,14 +228,17 @@ impl Router {
                 self.retry(command, first, deadline).await?
             }
         };
-        self.grid_view
-            .command_delay
-            .record(platform::since(sent_at));
+        // The pump throttles itself by this delay, and a chosen wait is no sign of overload.
+        if urgency == Urgency::Immediate {
+            self.grid_view
+                .command_delay
+                .record(platform::since(sent_at));
+        }
         Ok(routed)
     }
 
     #[async_recursion]
-    async fn retry(
+    pub(super) async fn retry(
         &self,
         command: &EncodedCommand,
         mut attempt: SentAttempt,
@@ -240,7 +273,12 @@ impl Router {
                 break;
             }
             is_halted = self.is_halted(partition);
-            attempt = self.begin(command, monotonic_now(), deadline);
+            attempt = self.begin(
+                command,
+                Handling::of(Urgency::Immediate),
+                monotonic_now(),
+                deadline,
+            );
         }
         Err(doubt.resolve(GridError::Unavailable))
     }
@@ -258,11 +296,20 @@ impl Router {
     }
 
     /// Sends a command to the leader.
-    fn begin(&self, command: &EncodedCommand, now: Instant, deadline: Instant) -> SentAttempt {
+    pub(super) fn begin(
+        &self,
+        command: &EncodedCommand,
+        handling: Handling,
+        now: Instant,
+        deadline: Instant,
+    ) -> SentAttempt {
         let (route, sent) = match self.leader(command.partition) {
             Ok(Some(node)) if !self.gives_up_on(command.partition) => {
                 let route = self.route_to(node);
-                (Some(route), self.send(command, route, now, deadline))
+                (
+                    Some(route),
+                    self.send(command, handling, route, now, deadline),
+                )
             }
             Ok(_) => (None, Err(Attempt::NotLeader(None))),
             Err(error) => (None, Err(Attempt::Failed(error))),
@@ -280,6 +327,7 @@ impl Router {
     fn send(
         &self,
         command: &EncodedCommand,
+        handling: Handling,
         route: Route,
         now: Instant,
         deadline: Instant,
@@ -293,7 +341,7 @@ impl Router {
         } = *command;
         if route.0 == self.grid_view.node {
             let member = self.replica(partition).ok_or(Attempt::NotLeader(None))?;
-            let receiver = member.begin(command.clone(), now, deadline);
+            let receiver = member.begin(command.clone(), handling, now, deadline);
             return Ok((PendingAttempt::Local(receiver), deadline));
         }
         let timeout = deadline.saturating_duration_since(now).min(ATTEMPT_TIMEOUT);
@@ -305,17 +353,26 @@ impl Router {
             remaining_ms: whole_ms(timeout),
             body,
         };
-        let (service, payload) =
-            match trace::current().filter(|_| self.grid_view.has_elastic_services()) {
-                Some(parent) => (
-                    SERVICE_EXECUTE_TRACED,
-                    pooled_bytes(|out| codec::encode_into(&(parent, &message), out)),
-                ),
-                None => (
-                    SERVICE_EXECUTE,
-                    pooled_bytes(|out| codec::encode_into(&message, out)),
-                ),
-            };
+        let (service, payload) = match handling {
+            Handling {
+                urgency: Urgency::Gathered,
+                parent,
+            } if self.grid_view.has_gathered_commands() => (
+                SERVICE_EXECUTE_GATHERED,
+                pooled_bytes(|out| codec::encode_into(&(parent, &message), out)),
+            ),
+            Handling {
+                parent: Some(parent),
+                ..
+            } if self.grid_view.has_elastic_services() => (
+                SERVICE_EXECUTE_TRACED,
+                pooled_bytes(|out| codec::encode_into(&(parent, &message), out)),
+            ),
+            _ => (
+                SERVICE_EXECUTE,
+                pooled_bytes(|out| codec::encode_into(&message, out)),
+            ),
+        };
         let payload = payload.map_err(|_| Attempt::Failed(GridError::Malformed))?;
         match self.grid_view.send(route, service, payload, timeout) {
             Ok(pending) => Ok((PendingAttempt::Remote(pending), now + timeout)),
@@ -355,11 +412,44 @@ impl NodeClient {
         index: u64,
         deadline: Instant,
     ) -> Result<(), GridError> {
-        let member = self.replica(partition).ok_or(GridError::UnknownPartition)?;
-        let commit_receiver = member.submit_pumped(index).ok_or(GridError::Overloaded {
-            retry_after_ms: CHECKPOINT_RETRY_AFTER_MS,
-        })?;
+        let commit_receiver = self.submit_pumped(partition, index, Urgency::Immediate)?;
         await_commit(commit_receiver, deadline).await
+    }
+
+    /// Like [`Self::record_pumped`], without waiting: the checkpoint joins the partition's next entry, or gets one within two
+    /// seconds. [`Self::pumped_index`] shows whether it was committed.
+    ///
+    /// # Errors
+    /// This node has no replica of the partition, or its queue is full.
+    pub fn queue_pumped(&self, partition: PartitionId, index: u64) -> Result<(), GridError> {
+        // Throttled clients wait for the checkpoint.
+        let urgency = match self.components.resources.backlog.status().state {
+            BacklogState::Open => Urgency::Background,
+            _ => Urgency::Immediate,
+        };
+        self.submit_pumped(partition, index, urgency).map(drop)
+    }
+
+    /// Proposes the work that waits for an entry of the partition. Returns once it is applied, or at the deadline.
+    #[async_recursion]
+    pub async fn flush(&self, partition: PartitionId, deadline: Instant) {
+        if let Some(member) = self.replica(partition) {
+            member.flush_within(remaining(deadline)).await;
+        }
+    }
+
+    fn submit_pumped(
+        &self,
+        partition: PartitionId,
+        index: u64,
+        urgency: Urgency,
+    ) -> Result<CommitReceiver, GridError> {
+        let member = self.replica(partition).ok_or(GridError::UnknownPartition)?;
+        member
+            .submit_pumped(index, urgency)
+            .ok_or(GridError::Overloaded {
+                retry_after_ms: CHECKPOINT_RETRY_AFTER_MS,
+            })
     }
 }
 

@@ -11,6 +11,7 @@ mod commands;
 pub(crate) mod connection;
 pub(crate) mod doubt;
 mod each;
+mod gathering;
 mod inquiries;
 mod jobs;
 pub(crate) mod leader_commands;
@@ -64,6 +65,7 @@ pub struct Router {
     pub(crate) grid_view: Arc<GridView>,
     /// The local node, if this process is a node.
     components: Option<Arc<Components>>,
+    gathering: Arc<gathering::Gathering>,
     fails_fast: bool,
 }
 
@@ -180,6 +182,7 @@ impl NodeClient {
             router: Router {
                 grid_view: Arc::clone(&components.grid_view),
                 components: Some(Arc::clone(&components)),
+                gathering: Arc::default(),
                 fails_fast: false,
             },
             components,
@@ -221,6 +224,7 @@ impl Router {
         Self {
             grid_view,
             components: None,
+            gathering: Arc::default(),
             fails_fast: false,
         }
     }

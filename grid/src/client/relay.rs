@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use super::await_commit;
 use super::{NodeClient, Router};
 use crate::error::GridError;
+use crate::proposer::piggyback::Urgency;
 use crate::service::wire::{BATCH_TIMEOUT, BatchAck, BatchReply, SERVICE_MESSAGE_BATCH};
 
 /// The unfinished outbox jobs of a partition that this node leads.
@@ -125,6 +126,21 @@ impl NodeClient {
             .await
     }
 
+    /// Like [`Self::update_job`], for a result that no caller waits for. It joins the partition's next entry, or gets one within
+    /// two seconds. It is lost if this node fails before then, or loses the partition without a handover.
+    ///
+    /// # Errors
+    /// This node does not lead the partition, or cannot accept the update now.
+    pub fn queue_job_update(
+        &self,
+        partition: PartitionId,
+        update: JobUpdate,
+    ) -> Result<(), GridError> {
+        let member = self.replica(partition).ok_or(GridError::UnknownPartition)?;
+        let submitted = member.submit_delivery(Delivery::Errand(update), Urgency::Background);
+        submitted.map(drop).map_err(|_| GridError::Unavailable)
+    }
+
     /// Resumes message delivery from `partition`, which this node must lead, to `with`, after a restore of either caused a
     /// mismatch. Lost messages stay lost, and delivered messages are not delivered again.
     pub async fn settle_messages(
@@ -146,7 +162,7 @@ impl NodeClient {
     ) -> Result<(), GridError> {
         let member = self.replica(partition);
         let member = member.ok_or(GridError::UnknownPartition)?;
-        let submitted = member.submit_delivery(delivery);
+        let submitted = member.submit_delivery(delivery, Urgency::Immediate);
         await_commit(submitted.map_err(|_| GridError::Unavailable)?, deadline).await
     }
 }
@@ -157,7 +173,7 @@ pub(super) async fn commit_update(
     update: JobUpdate,
     wait: std::time::Duration,
 ) -> Result<(), GridError> {
-    let submitted = member.submit_delivery(Delivery::Errand(update));
+    let submitted = member.submit_delivery(Delivery::Errand(update), Urgency::Immediate);
     await_commit(
         submitted.map_err(|_| GridError::Unavailable)?,
         crate::platform::monotonic_now() + wait,

@@ -25,8 +25,9 @@ use super::revocations::{Revocation, RevocationUpdate};
 use crate::health::status::GatewayEntry;
 use crate::platform::monotonic_now;
 use crate::service::wire::{
-    SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED, SERVICE_FILTERED_FEED, SERVICE_FORWARD,
-    SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_REPLAY, SERVICE_ROUTES,
+    SERVICE_EXECUTE, SERVICE_EXECUTE_GATHERED, SERVICE_EXECUTE_TRACED, SERVICE_FEED,
+    SERVICE_FILTERED_FEED, SERVICE_FORWARD, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_REPLAY,
+    SERVICE_ROUTES,
 };
 
 /// A gateway's [`Heartbeat`], answered with a [`HeartbeatReply`].
@@ -71,6 +72,7 @@ pub(crate) fn may_request(service: u8) -> bool {
             | SERVICE_BROADCAST
             | SERVICE_QUERY_EACH
             | SERVICE_EXECUTE_TRACED
+            | SERVICE_EXECUTE_GATHERED
             | SERVICE_ROUTES
             | SERVICE_FORWARD
     )

@@ -33,6 +33,8 @@ use crate::transport::{Lane, PendingReply, Transport, TransportError};
 
 /// Builds of this feature level and later know the placement policy, filtered feeds, batched queries and traced commands.
 const ELASTIC_LEVEL: u16 = 22;
+/// Builds of this feature level and later let a gathered command of another process wait for an entry.
+const GATHERING_LEVEL: u16 = 35;
 
 pub(crate) struct GridView {
     /// This node's ID. A client-only process uses an ID that no node has.
@@ -47,6 +49,8 @@ pub(crate) struct GridView {
     pub(crate) policy: watch::Sender<Arc<Policy>>,
     /// [`ELASTIC_LEVEL`], or the newest level of a space that has fewer.
     pub(crate) elastic_level: u16,
+    /// The same for [`GATHERING_LEVEL`].
+    gathering_level: u16,
     /// The client connections of this process's gateway.
     pub(crate) connections: AtomicU64,
     /// The client requests that this process's gateway answers.
@@ -83,6 +87,7 @@ impl GridView {
             revocations: watch::Sender::new(Arc::default()),
             policy: watch::Sender::new(Arc::default()),
             elastic_level: kind.feature_level().min(ELASTIC_LEVEL),
+            gathering_level: kind.feature_level().min(GATHERING_LEVEL),
             connections: AtomicU64::new(0),
             requests_per_s: AtomicU64::new(0),
             gateways: Gateways::default(),
@@ -119,6 +124,13 @@ impl GridView {
         let map = self.map.borrow();
         map.as_ref()
             .is_some_and(|map| map.rules >= self.elastic_level)
+    }
+
+    /// Whether all nodes have the service of [`GATHERING_LEVEL`].
+    pub(crate) fn has_gathered_commands(&self) -> bool {
+        let map = self.map.borrow();
+        map.as_ref()
+            .is_some_and(|map| map.rules >= self.gathering_level)
     }
 
     /// How suitable a node is to lead a group, according to the cached policy.

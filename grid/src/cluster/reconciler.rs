@@ -429,6 +429,9 @@ pub(super) async fn serve_group_request(
     let GroupRequest { group, change } = request;
     let member = components.replicas.group(group);
     let member = member.ok_or(MembershipError::NotLeader(None))?;
+    if matches!(change, Some(MembershipChange::TransferLeader(_))) {
+        member.flush().await;
+    }
     match change {
         None => member.group.view().await.map(Some),
         Some(change) => member.group.change_membership(change).await.map(|()| None),

@@ -13,18 +13,20 @@ use super::messages::{
 };
 use crate::node_id::NodeId;
 use crate::service::wire::{
-    SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FORWARD, SERVICE_FORWARD_FOR_NODE,
-    SERVICE_LEADER_COMMAND, SERVICE_MESSAGE_BATCH, SERVICE_QUERY, SERVICE_QUERY_EACH,
-    SERVICE_STATUS,
+    SERVICE_EXECUTE, SERVICE_EXECUTE_GATHERED, SERVICE_EXECUTE_TRACED, SERVICE_FORWARD,
+    SERVICE_FORWARD_FOR_NODE, SERVICE_LEADER_COMMAND, SERVICE_MESSAGE_BATCH, SERVICE_QUERY,
+    SERVICE_QUERY_EACH, SERVICE_STATUS,
 };
 
 /// The service through which a peer forwards requests to `service`, if any. The receiver sees that peer as the sender, so no
 /// listed service may depend on the sender, and those that gateways may not use have a forwarding service of their own.
 pub(crate) fn forwarding_service(service: u8) -> Option<u8> {
     match service {
-        SERVICE_EXECUTE | SERVICE_EXECUTE_TRACED | SERVICE_QUERY | SERVICE_QUERY_EACH => {
-            Some(SERVICE_FORWARD)
-        }
+        SERVICE_EXECUTE
+        | SERVICE_EXECUTE_GATHERED
+        | SERVICE_EXECUTE_TRACED
+        | SERVICE_QUERY
+        | SERVICE_QUERY_EACH => Some(SERVICE_FORWARD),
         SERVICE_MESSAGE_BATCH
         | SERVICE_LEADER_COMMAND
         | SERVICE_STATUS

@@ -72,6 +72,7 @@ pub(crate) async fn transfer_leadership(member: &RaftMember, own: NodeId, to: No
     let partition = member.replica.partition();
     let started = monotonic_now();
     let mut leadership = member.leadership.clone();
+    member.flush().await;
     member.group.begin_handover(to).await;
     let new_leader = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != own));
     let has_new_leader = matches!(

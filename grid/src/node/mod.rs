@@ -129,6 +129,7 @@ impl RunningNode {
     }
 
     /// Stops proposing ticks before a shutdown, so that the pump can write the log to its end. The next leader fires the deadlines.
+    /// Background work that waits for an entry is proposed now, and later work gets no entry of its own.
     pub fn stop_ticks(&self) {
         self.components.resources.stop_ticks.cancel();
     }

@@ -163,7 +163,7 @@ pub(super) async fn gather<T>(
     true
 }
 
-async fn until(time: Option<Instant>) {
+pub(super) async fn until(time: Option<Instant>) {
     // A timer that is already due would still wait for the next tick of the runtime.
     if let Some(time) = time.filter(|time| *time > crate::platform::monotonic_now()) {
         tokio::time::sleep_until(time.into()).await;

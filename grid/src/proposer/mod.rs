@@ -2,7 +2,8 @@
 //!
 //! Each replica has one proposer task. The task takes the queued commands up to a limit, stamps the entry with time and entropy,
 //! and proposes it to the Raft group. A few entries may be in flight while the next batch accumulates (see [`batching`]). When a
-//! deadline in the state is due, the task proposes a tick.
+//! deadline in the state is due, the task proposes a tick. Submissions that are not urgent wait for such an entry (see
+//! [`piggyback`]).
 //!
 //! Invariants: a command whose caller has timed out is not proposed. A command that is not proposed is rejected
 //! as definitely not executed. No entry is proposed before the time is known, and the time comes from the
@@ -12,6 +13,8 @@ pub(crate) mod admission;
 pub(crate) mod backlog;
 mod batching;
 pub(crate) mod command;
+pub(crate) mod piggyback;
+mod submission;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -28,7 +31,10 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use batching::EntryPacer;
-use batching::{IN_FLIGHT_SLOTS, Pipeline, gather};
+use batching::{IN_FLIGHT_SLOTS, Pipeline, gather, until};
+use piggyback::{Piggyback, Urgency};
+use submission::OutcomeCallback;
+pub(crate) use submission::{CommitCallback, OutcomeRef, ProposalResult, Submission};
 
 use crate::REQUEST_LOG;
 use crate::clock::GridClock;
@@ -64,63 +70,6 @@ impl Drop for InFlight {
     }
 }
 
-/// The result of proposing a command.
-pub(crate) type ProposalResult<'a> = Result<OutcomeRef<'a>, ProposalError>;
-
-/// A reference to one command's outcome among the outcomes of its entry.
-pub(crate) struct OutcomeRef<'a> {
-    pub(crate) outcomes: &'a dyn Outcomes,
-    /// The command's position in `outcomes`.
-    pub(crate) position: usize,
-    /// The entry's log index.
-    pub(crate) index: u64,
-    /// When the entry was handed to the Raft group.
-    pub(crate) proposed_at: Instant,
-}
-
-type OutcomeCallback = Box<dyn FnOnce(ProposalResult<'_>) + Send>;
-
-/// An item in the proposer's queue.
-pub(crate) enum Submission {
-    /// A client's command.
-    Command {
-        key: IdempotencyKey,
-        fingerprint: u64,
-        body: Bytes,
-        deadline: Instant,
-        queued: Instant,
-        on_result: OutcomeCallback,
-    },
-    /// The pump's checkpoint.
-    Pumped {
-        index: u64,
-        on_result: CommitCallback,
-    },
-    /// Input from the relay or the outbox, such as a message batch, a receipt or a job's result.
-    Delivery {
-        delivery: Delivery,
-        /// Approximate size of the delivery.
-        bytes: usize,
-        on_result: CommitCallback,
-    },
-}
-
-impl Submission {
-    /// How many commands this counts as for batching. A cross-partition message costs as much as a command.
-    fn weight(&self) -> usize {
-        match self {
-            Self::Delivery {
-                delivery: Delivery::Parcel(message_batch),
-                ..
-            } => message_batch.letters.len(),
-            _ => 1,
-        }
-    }
-}
-
-/// Receives whether a submission that has no outcome was committed.
-pub(crate) type CommitCallback = Box<dyn FnOnce(Result<(), ProposalError>) + Send>;
-
 /// The proposer task of one replica.
 pub(crate) struct Proposer {
     pub(crate) kind: &'static dyn SpaceKind,
@@ -137,8 +86,18 @@ pub(crate) struct Proposer {
     pub(crate) feature_level: Arc<AtomicU16>,
     pub(crate) policy: watch::Receiver<Arc<Policy>>,
     pub(crate) stop: CancellationToken,
+    /// Cancelled before a shutdown. The waiting submissions are then proposed, and later background work gets no beat, so that
+    /// the pump can write the log to its end.
     pub(crate) stop_ticks: CancellationToken,
     pub(crate) metrics: ProposerMetrics,
+}
+
+/// Decides when a tick is proposed.
+struct Ticks {
+    deadline: watch::Receiver<Option<Timestamp>>,
+    /// The deadline of the last tick, and when that tick was proposed.
+    last: Option<(Timestamp, Instant)>,
+    is_allowed: bool,
 }
 
 /// Metric handles, created once so that recording an entry costs only a few additions.
@@ -213,7 +172,9 @@ impl EntryBatch {
                     batch.bodies.push((key, fingerprint, body));
                     batch.waiting.push(on_result);
                 }
-                Submission::Pumped { index, on_result } => {
+                Submission::Pumped {
+                    index, on_result, ..
+                } => {
                     batch.pumped_index = batch.pumped_index.max(Some(index));
                     batch.commit_callbacks.push(on_result);
                 }
@@ -225,6 +186,7 @@ impl EntryBatch {
                     batch.deliveries.push(delivery);
                     batch.commit_callbacks.push(on_result);
                 }
+                Submission::Flush { on_result } => batch.commit_callbacks.push(on_result),
             }
         }
         batch
@@ -256,42 +218,22 @@ impl Proposer {
     pub(crate) async fn run(mut self) {
         let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_SLOTS as usize));
         let mut pipeline = Pipeline::default();
-        let mut deadline = self.replica.deadline();
+        let mut ticks = Ticks {
+            deadline: self.replica.deadline(),
+            last: None,
+            is_allowed: true,
+        };
         let mut waiting: Vec<Submission> = Vec::new();
-        let mut last_tick: Option<(Timestamp, Instant)> = None;
-        let mut not_before = None;
-        let mut may_tick = true;
+        let (mut not_before, mut last_entry_at) = (None, None);
         let mut may_be_unlogged = true;
         loop {
             let slots = Arc::clone(&in_flight).acquire_many_owned(pipeline.slots());
             let Ok(permit) = slots.await else {
                 return;
             };
-            let mut tick = false;
-            while waiting.is_empty() && !tick {
-                let due = *deadline.borrow_and_update();
-                let due = due.filter(|_| may_tick && self.leadership.borrow().is_local);
-                // The branches are ordered from least to most often ready, so that none starves another. An entry with commands
-                // also fires the due deadlines, so the tick can come last.
-                tokio::select! {
-                    biased;
-                    () = self.stop.cancelled() => return,
-                    changed = self.leadership.changed() => if changed.is_err() { return },
-                    changed = deadline.changed() => if changed.is_err() { return },
-                    taken = self.submissions.recv_many(&mut waiting, ENTRY_COMMANDS_MAX) => {
-                        if taken == 0 {
-                            return;
-                        }
-                        record_dequeued(&self.admission, &self.metrics, &waiting);
-                    }
-                    () = until_due(&self.clock, due, last_tick) => {
-                        may_tick = !self.stop_ticks.is_cancelled();
-                        tick = may_tick && is_due(&self.clock, due);
-                    }
-                }
-                if tick {
-                    last_tick = due.map(|due| (due, monotonic_now()));
-                }
+            let piggyback = Piggyback::after(last_entry_at);
+            if waiting.is_empty() && !self.await_work(&mut waiting, piggyback, &mut ticks).await {
+                return;
             }
             if !self.leadership.borrow().is_local {
                 let leader = self.leadership.borrow().leader;
@@ -323,6 +265,7 @@ impl Proposer {
             let busy = self.utilisation.record_entry(partition, weight);
             not_before = self.pacer.next_round(partition, weight, delay, busy, now);
             pipeline.record_entry(now, busy, || self.group.quorum_distance());
+            last_entry_at = Some(now);
             let mut restore = None;
             // The flag spares all later entries the state's lock.
             if may_be_unlogged
@@ -333,6 +276,58 @@ impl Proposer {
                 (restore, may_be_unlogged) = (unlogged, unlogged.is_some());
             }
             self.propose(batch, restore, permit).await;
+        }
+    }
+
+    /// Receives submissions into `waiting` until they or a tick need an entry. Returns `false` if the proposer must stop.
+    async fn await_work(
+        &mut self,
+        waiting: &mut Vec<Submission>,
+        mut piggyback: Piggyback,
+        ticks: &mut Ticks,
+    ) -> bool {
+        loop {
+            let due = *ticks.deadline.borrow_and_update();
+            let due = due.filter(|_| ticks.is_allowed && self.leadership.borrow().is_local);
+            let before = waiting.len();
+            // The branches are ordered from least to most often ready, so that none starves another. An entry with commands
+            // also fires the due deadlines, so the tick can come last.
+            let is_ready = tokio::select! {
+                biased;
+                () = self.stop.cancelled() => return false,
+                () = self.stop_ticks.cancelled(), if piggyback.until.is_some() => true,
+                changed = self.leadership.changed() => match changed {
+                    Ok(()) => before > 0,
+                    Err(_) => return false,
+                },
+                changed = ticks.deadline.changed() => match changed {
+                    Ok(()) => false,
+                    Err(_) => return false,
+                },
+                () = until(piggyback.until), if piggyback.until.is_some() => true,
+                taken = self.submissions.recv_many(waiting, ENTRY_COMMANDS_MAX - before) => {
+                    if taken == 0 {
+                        return false;
+                    }
+                    record_dequeued(&self.admission, &self.metrics, &waiting[before..]);
+                    let urgencies = waiting[before..].iter().map(Submission::urgency);
+                    let is_left = self.stop_ticks.is_cancelled()
+                        && waiting.len() < ENTRY_DELIVERIES_MAX
+                        && urgencies.clone().all(|urgency| urgency == Urgency::Background);
+                    !is_left && piggyback.add(urgencies, waiting.len(), || (monotonic_now(), self.clock.now()))
+                }
+                () = until_due(&self.clock, due, ticks.last) => {
+                    ticks.is_allowed = !self.stop_ticks.is_cancelled();
+                    let is_tick = ticks.is_allowed && is_due(&self.clock, due);
+                    if is_tick {
+                        ticks.last = due.map(|due| (due, monotonic_now()));
+                    }
+                    is_tick
+                }
+            };
+            if is_ready {
+                return true;
+            }
         }
     }
 
@@ -506,14 +501,7 @@ fn run_callbacks(
 }
 
 fn reject(submissions: impl Iterator<Item = Submission>, error: impl Fn() -> ProposalError) {
-    for submission in submissions {
-        match submission {
-            Submission::Command { on_result, .. } => on_result(Err(error())),
-            Submission::Pumped { on_result, .. } | Submission::Delivery { on_result, .. } => {
-                on_result(Err(error()));
-            }
-        }
-    }
+    submissions.for_each(|submission| submission.reject(error()));
 }
 
 /// Reports the commands that left the queue to admission control.
@@ -545,7 +533,7 @@ fn take_batch(waiting: &mut Vec<Submission>) -> Vec<Submission> {
             bytes += match submission {
                 Submission::Command { body, .. } => body.len() + 1,
                 Submission::Delivery { bytes, .. } => bytes + 1,
-                Submission::Pumped { .. } => 0,
+                Submission::Pumped { .. } | Submission::Flush { .. } => 0,
             };
             deliveries += usize::from(matches!(submission, Submission::Delivery { .. }));
             first || (bytes <= ENTRY_BYTES_MAX && deliveries <= ENTRY_DELIVERIES_MAX)
@@ -596,6 +584,7 @@ mod tests {
             body: Bytes::new(),
             deadline,
             queued,
+            urgency: Urgency::Immediate,
             on_result: Box::new(on_result),
         }
     }
@@ -626,6 +615,7 @@ mod tests {
 
         let pumped = |index| Submission::Pumped {
             index,
+            urgency: Urgency::Background,
             on_result: Box::new(|_| ()),
         };
         let batch = EntryBatch::from_unexpired(vec![pumped(7), pumped(9), pumped(8)], proposed_at);

@@ -5,11 +5,14 @@
 //! batch and acknowledges how far it has accepted messages. The task then proposes that as a receipt to the sender's log,
 //! together with other receipts.
 //!
+//! No client waits for a receipt, so it joins the sender's next entry. Likewise, a message that
+//! [may wait](grid_core::Space::may_message_wait) joins the next batch for its destination.
+//!
 //! Invariants: an entry that accepts a message or a receipt never has an earlier timestamp than the entry that sent it, because
 //! the proposing node waits for its clock to reach that time. So the states of all partitions at any time that all logs have
 //! passed form a consistent cut. Lost batches are sent again. Only the replicated state determines which messages have arrived.
 //!
-//! The relay does not inspect messages and makes no domain decisions. Outbox jobs run elsewhere (see
+//! The relay makes no domain decisions. Outbox jobs run elsewhere (see
 //! [`NodeClient::jobs_after`](crate::NodeClient::jobs_after)).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -22,18 +25,24 @@ use grid_core::relay::messages::{
     BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, Mark, MessageBatch, Receipt, SentMessage,
 };
 use grid_core::{Delivery, PartitionId, SlotLayout, Timestamp};
+use tokio::sync::oneshot::error::TryRecvError;
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
 use crate::jobs::JobSpec;
 use crate::platform::{self, monotonic_now};
-use crate::replica::member::RaftMember;
+use crate::proposer::piggyback::Urgency;
+use crate::replica::member::{CommitReceiver, RaftMember};
 use crate::service::wire::BatchAck;
 
 /// The pause before an undelivered batch is sent again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How long receipts accumulate, so that they share one entry.
 const RECEIPTS_WAIT: Duration = Duration::from_millis(20);
+/// From this many unacknowledged messages on, receipts are urgent, because they make room for further messages.
+const URGENT_RECEIPTS_FROM: usize = BATCH_MESSAGES_MAX;
+/// The longest time for which a message waits for another one to its destination.
+const MESSAGE_WAIT: Duration = Duration::from_secs(1);
 /// The most attempts to propose the receipt of a partition that is behind, which may leave no trace in the state. Other receipts
 /// are proposed until the term ends, because their messages wait for them.
 const RECEIPT_TRIES_MAX: u32 = 8;
@@ -84,9 +93,22 @@ struct DestinationQueue {
     /// Whether a batch is in flight.
     is_busy: bool,
     not_before: Option<Instant>,
+    /// When the messages are sent, as long as all of them may wait.
+    waits_until: Option<Instant>,
 }
 
 impl DestinationQueue {
+    /// `may_wait` decodes the message, so it is called only if its result matters.
+    fn push(&mut self, sent: &SentMessage, may_wait: impl FnOnce() -> bool) {
+        let until = match self.messages.is_empty() {
+            true => Some(monotonic_now() + MESSAGE_WAIT),
+            false => self.waits_until,
+        };
+        let has_room = self.messages.len() + 1 < BATCH_MESSAGES_MAX;
+        self.waits_until = until.filter(|_| has_room && may_wait());
+        self.messages.push_back(sent.clone());
+    }
+
     /// Builds the next batch. The messages stay queued until they are acknowledged.
     fn batch(&self, from: PartitionId) -> MessageBatch {
         let mut bytes = 0;
@@ -138,6 +160,24 @@ fn tampered(mut messages: Vec<SentMessage>) -> Vec<SentMessage> {
     messages
 }
 
+/// A receipt that is not known to be committed.
+struct PendingReceipt {
+    receipt: Receipt,
+    /// The destination's time.
+    at: Timestamp,
+    /// The number of attempts to propose it.
+    tries: u32,
+    last_attempt: Option<CommitReceiver>,
+}
+
+impl PendingReceipt {
+    /// Whether the proposer still has the last attempt.
+    fn is_submitted(&mut self) -> bool {
+        let attempt = self.last_attempt.as_mut();
+        attempt.is_some_and(|attempt| matches!(attempt.try_recv(), Err(TryRecvError::Empty)))
+    }
+}
+
 /// The relay's state for one term as a partition's leader.
 struct RelayTerm {
     client: NodeClient,
@@ -147,8 +187,8 @@ struct RelayTerm {
     queues: BTreeMap<PartitionId, DestinationQueue>,
     /// Messages up to this sequence number are queued or already accepted.
     read_upto: u64,
-    /// Uncommitted receipts per destination, each with the destination's time and the number of attempts to propose it.
-    receipts: BTreeMap<PartitionId, (Receipt, Timestamp, u32)>,
+    /// By destination.
+    receipts: BTreeMap<PartitionId, PendingReceipt>,
     /// Partitions that disagree with this one about the delivered messages. No batch is sent to them.
     disagreeing: BTreeSet<PartitionId>,
 }
@@ -171,6 +211,8 @@ impl RelayTerm {
         let mut sent = self.member.replica.messages_sent();
         let mut in_flight = FuturesUnordered::new();
         let mut receipts_due: Option<Instant> = None;
+        // A stopping node leaves a waiting message to the next leader: its destination's pump may have drained already.
+        let stopping = self.client.components.resources.stop_ticks.clone();
         loop {
             sent.borrow_and_update();
             if self.disagreement_was_settled() {
@@ -180,14 +222,19 @@ impl RelayTerm {
             let now = monotonic_now();
             let mut wake = receipts_due;
             for (to, queue) in &mut self.queues {
-                if queue.is_busy || queue.messages.is_empty() {
+                let is_left = queue.waits_until.is_some() && stopping.is_cancelled();
+                if queue.is_busy || queue.messages.is_empty() || is_left {
                     continue;
                 }
-                if let Some(at) = queue.not_before.filter(|at| *at > now) {
+                if let Some(at) = queue
+                    .not_before
+                    .max(queue.waits_until)
+                    .filter(|at| *at > now)
+                {
                     wake = Some(wake.map_or(at, |wake| wake.min(at)));
                     continue;
                 }
-                queue.is_busy = true;
+                (queue.is_busy, queue.waits_until) = (true, None);
                 let (client, to, batch) = (self.client.clone(), *to, queue.batch(self.partition));
                 in_flight.push(async move {
                     let after = batch.after;
@@ -226,6 +273,7 @@ impl RelayTerm {
 
     /// Reads new messages from the state into their destinations' queues.
     fn read(&mut self) {
+        let kind = self.client.components.kind;
         loop {
             let (from, layout, queues) = (self.read_upto, self.layout, &mut self.queues);
             let (last, count) = self.member.replica.read(|state| {
@@ -241,7 +289,7 @@ impl RelayTerm {
                     });
                     // A partition that disagrees gets no more messages until an operator has settled the disagreement.
                     if acknowledged.disagrees.is_none() && sent.number > queue.mark.number {
-                        queue.messages.push_back(sent.clone());
+                        queue.push(sent, || kind.may_message_wait(&sent.letter));
                     }
                 }
                 (last, count)
@@ -285,7 +333,13 @@ impl RelayTerm {
             answers: ack.answers,
             is_present: is_behind,
         };
-        self.receipts.insert(to, (receipt, ack.at, 0));
+        let pending = PendingReceipt {
+            receipt,
+            at: ack.at,
+            tries: 0,
+            last_attempt: None,
+        };
+        self.receipts.insert(to, pending);
     }
 
     /// Drops the receipts that are committed or have used up their attempts.
@@ -293,7 +347,7 @@ impl RelayTerm {
         let receipts = &mut self.receipts;
         self.member.replica.read(|state| {
             let messages = state.post().messages();
-            receipts.retain(|by, (receipt, _, tries)| {
+            receipts.retain(|by, PendingReceipt { receipt, tries, .. }| {
                 let acknowledged = messages.acknowledged(*by);
                 // A receipt from a partition that is behind appears in the state as a disagreement.
                 let is_committed = acknowledged.disagrees.is_some()
@@ -310,16 +364,28 @@ impl RelayTerm {
     /// may come to produce them again.
     async fn propose_receipts(&mut self) {
         let clock = &self.client.components.resources.clock;
-        let latest = self.receipts.values().map(|(_, at, _)| *at).max();
+        let latest = self.receipts.values().map(|pending| pending.at).max();
         if let Some(at) = latest {
             clock.sleep_until(at).await;
         }
-        for (receipt, _, tries) in self.receipts.values_mut() {
-            let delivery = Delivery::Receipt(*receipt);
-            if self.member.submit_delivery(delivery).is_err() {
-                return;
+        let replica = &self.member.replica;
+        let unacknowledged = replica.read(|state| state.post().messages().waiting());
+        for pending in self.receipts.values_mut() {
+            if pending.is_submitted() {
+                continue;
             }
-            *tries = tries.saturating_add(1);
+            // A receipt of a partition that is behind reports a fault.
+            let urgency = match pending.receipt.is_present || unacknowledged >= URGENT_RECEIPTS_FROM
+            {
+                true => Urgency::Immediate,
+                false => Urgency::Background,
+            };
+            let delivery = Delivery::Receipt(pending.receipt);
+            let Ok(attempt) = self.member.submit_delivery(delivery, urgency) else {
+                return;
+            };
+            pending.last_attempt = Some(attempt);
+            pending.tries = pending.tries.saturating_add(1);
         }
     }
 }
@@ -349,6 +415,26 @@ mod tests {
                 body: vec![0; bytes],
             },
         }
+    }
+
+    #[test]
+    fn messages_wait_only_while_all_of_them_may() {
+        let mut queue = DestinationQueue::default();
+        queue.push(&sent(1, 1), || true);
+        let until = queue.waits_until;
+        assert!(until.is_some());
+        queue.push(&sent(2, 1), || true);
+        assert_eq!(queue.waits_until, until, "a later one postpones nothing");
+        queue.push(&sent(3, 1), || false);
+        assert_eq!(queue.waits_until, None);
+        queue.push(&sent(4, 1), || true);
+        assert_eq!(queue.waits_until, None);
+
+        let mut queue = DestinationQueue::default();
+        for number in 1..=BATCH_MESSAGES_MAX as u64 {
+            queue.push(&sent(number, 1), || true);
+        }
+        assert_eq!(queue.waits_until, None, "the batch is full");
     }
 
     #[test]

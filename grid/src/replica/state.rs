@@ -88,7 +88,7 @@ impl LeaderWork {
         let expiry = state.next_record_expiry();
         let clean_up = expiry.map(|expiry| expiry + RECORD_CLEAN_UP_DELAY_MS);
         Self {
-            deadline: state.next_deadline().into_iter().chain(clean_up).min(),
+            deadline: state.next_tick().into_iter().chain(clean_up).min(),
             messages_sent: state.post().messages().sent(),
             jobs_opened: state.post().outbox().opened(),
         }

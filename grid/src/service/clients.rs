@@ -14,7 +14,8 @@ use super::wire::{
 use crate::feed::{ReplayPriority, Slice, pieces};
 use crate::node::components::Components;
 use crate::platform;
-use crate::proposer::command::EncodedCommand;
+use crate::proposer::command::{EncodedCommand, Handling};
+use crate::proposer::piggyback::Urgency;
 use crate::raft::ProposalError;
 use crate::replica::member::ReplicaAnswer;
 use crate::trace::SpanContext;
@@ -28,6 +29,7 @@ const ANSWERS_BYTES_MAX: usize = 4 << 20;
 pub(super) fn execute(
     components: &Arc<Components>,
     payload: &Bytes,
+    urgency: Urgency,
     parent: Option<SpanContext>,
     reply: Replier,
 ) {
@@ -46,9 +48,30 @@ pub(super) fn execute(
     };
     let now = platform::monotonic_now();
     let deadline = now + Duration::from_millis(request.remaining_ms);
-    member.submit_traced((command, parent), (now, deadline), move |decision| {
+    let handling = Handling { urgency, parent };
+    member.submit_traced((command, handling), (now, deadline), move |decision| {
         reply_encoded(reply, encode_decision(decision))
     });
+}
+
+pub(super) fn execute_traced(components: &Arc<Components>, payload: &Bytes, reply: Replier) {
+    if let Ok((parent, request)) = codec::decode_prefix(payload) {
+        let request = payload.slice_ref(request);
+        execute(
+            components,
+            &request,
+            Urgency::Immediate,
+            Some(parent),
+            reply,
+        );
+    }
+}
+
+pub(super) fn execute_gathered(components: &Arc<Components>, payload: &Bytes, reply: Replier) {
+    if let Ok((parent, request)) = codec::decode_prefix(payload) {
+        let request = payload.slice_ref(request);
+        execute(components, &request, Urgency::Gathered, parent, reply);
+    }
 }
 
 /// Accepts a batch of cross-partition messages.

@@ -16,6 +16,7 @@ use crate::cluster;
 use crate::error::OperationError;
 use crate::feed::{Reach, ReplayPriority};
 use crate::node::components::Components;
+use crate::proposer::piggyback::Urgency;
 use crate::raft::{
     SERVICE_APPEND_STREAM, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader, decode_envelope,
 };
@@ -23,13 +24,14 @@ use crate::recovery::rebuild::{self, FetchRequest};
 use crate::replica::divergence::{self, DivergenceNotice, HashesRequest};
 use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 
-use clients::{execute, feed, query, query_each, receive_batch};
+use clients::{execute, execute_gathered, execute_traced, feed, query, query_each, receive_batch};
 use wire::{
-    SERVICE_BACKUP, SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED,
-    SERVICE_FEED, SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FORWARD, SERVICE_FORWARD_FOR_NODE,
-    SERVICE_HASHES, SERVICE_LEADER_COMMAND, SERVICE_MESSAGE_BATCH, SERVICE_PROVIDED, SERVICE_QUERY,
-    SERVICE_QUERY_EACH, SERVICE_READ_INDEX, SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_ROUTES,
-    SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
+    SERVICE_BACKUP, SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_GATHERED,
+    SERVICE_EXECUTE_TRACED, SERVICE_FEED, SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FORWARD,
+    SERVICE_FORWARD_FOR_NODE, SERVICE_HASHES, SERVICE_LEADER_COMMAND, SERVICE_MESSAGE_BATCH,
+    SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_READ_INDEX, SERVICE_REBUILD,
+    SERVICE_REPLAY, SERVICE_ROUTES, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with,
+    spawn_decoded,
 };
 
 /// Serves the peers. Requests get no reply until the node's components exist and have been set.
@@ -70,12 +72,9 @@ impl Handler for Services {
             return;
         };
         match service {
-            SERVICE_EXECUTE => execute(components, &payload, None, reply),
-            SERVICE_EXECUTE_TRACED => {
-                if let Ok((parent, request)) = codec::decode_prefix(&payload) {
-                    execute(components, &payload.slice_ref(request), Some(parent), reply);
-                }
-            }
+            SERVICE_EXECUTE => execute(components, &payload, Urgency::Immediate, None, reply),
+            SERVICE_EXECUTE_TRACED => execute_traced(components, &payload, reply),
+            SERVICE_EXECUTE_GATHERED => execute_gathered(components, &payload, reply),
             SERVICE_QUERY_EACH => {
                 let components = Arc::clone(components);
                 tokio::spawn(async move { query_each(&components, &payload, reply).await });

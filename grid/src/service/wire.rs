@@ -58,6 +58,8 @@ pub(crate) const RESTORE_PROBE: &[u8] = b"restored_at";
 pub(crate) const SERVICE_FORWARD: u8 = 36;
 /// Service: like [`SERVICE_FORWARD`], for the requests that only nodes may send.
 pub(crate) const SERVICE_FORWARD_FOR_NODE: u8 = 37;
+/// Service: like [`SERVICE_EXECUTE`], for a command that may wait for an entry. An optional trace context precedes the request.
+pub(crate) const SERVICE_EXECUTE_GATHERED: u8 = 38;
 
 /// Service: running hashes at given indexes.
 pub(crate) const SERVICE_HASHES: u8 = 40;

@@ -218,7 +218,10 @@ async fn serve(
         }
         Operation::Pumped(index) => {
             // If this checkpoint is lost, the next one covers it.
-            let _ = client.record_pumped(partition, index, deadline).await;
+            let _ = match index.is_multiple_of(2) {
+                true => client.record_pumped(partition, index, deadline).await,
+                false => client.queue_pumped(partition, index),
+            };
             Response::Pumped
         }
         Operation::ChangeMembers(action) => {

@@ -37,6 +37,14 @@ const EVENTS_CACHED_MAX: usize = 16_384;
 /// Tickets whose event is cached.
 const TICKETS_CACHED_MAX: usize = 16_384;
 
+/// Whether a command waits in order to share a log entry. Each variant has a method of [`AppGrid`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Wait {
+    Never,
+    Piggybacked,
+    Gathered,
+}
+
 #[derive(Debug)]
 pub struct AppGrid {
     platform: Arc<Grid>,
@@ -98,11 +106,39 @@ impl AppGrid {
     }
 
     /// Executes a command and returns the domain's reply, which may be a rejection. The future holds only the encoded command.
-    #[expect(clippy::needless_pass_by_value, reason = "so no caller keeps it")]
     pub fn execute(
         &self,
         operation: Operation,
         command: Command,
+    ) -> impl Future<Output = Result<Reply, Failure>> + use<'_> {
+        self.submit(operation, command, Wait::Never)
+    }
+
+    /// Like [`Self::execute`], for a command that may take 100 ms longer. Such commands share log entries and messages between
+    /// nodes. Each keeps its own idempotency key and reply, and a gateway sends them in their order of arrival.
+    pub fn execute_gathered(
+        &self,
+        operation: Operation,
+        command: Command,
+    ) -> impl Future<Output = Result<Reply, Failure>> + use<'_> {
+        self.submit(operation, command, Wait::Gathered)
+    }
+
+    /// Like [`Self::execute`], but in a busy partition the command waits up to 50 ms for the next log entry.
+    pub fn execute_piggybacked(
+        &self,
+        operation: Operation,
+        command: Command,
+    ) -> impl Future<Output = Result<Reply, Failure>> + use<'_> {
+        self.submit(operation, command, Wait::Piggybacked)
+    }
+
+    #[expect(clippy::needless_pass_by_value, reason = "so no caller keeps it")]
+    pub(crate) fn submit(
+        &self,
+        operation: Operation,
+        command: Command,
+        wait: Wait,
     ) -> impl Future<Output = Result<Reply, Failure>> + use<'_> {
         let kind = match command {
             Command::Auction(_) => "auction",
@@ -115,8 +151,14 @@ impl AppGrid {
         self.command_counts.add(Unit::entity_of(&command), kind);
         let command = operation.with_body(self.client.command_body(&command).ok());
         async move {
+            let (client, deadline) = (&self.client, self.deadline());
+            let executed = match wait {
+                Wait::Never => client.execute_encoded(&command, deadline).await,
+                Wait::Piggybacked => client.execute_piggybacked(&command, deadline).await,
+                Wait::Gathered => client.execute_gathered(&command, deadline).await,
+            };
             // The repeats are boxed, so that they do not enlarge the future of every command.
-            let retry = match self.client.execute_encoded(&command, self.deadline()).await {
+            let retry = match executed {
                 executed @ (Ok(Executed {
                     reply: Reply::Away(_),
                     ..

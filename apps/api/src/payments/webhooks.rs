@@ -123,7 +123,7 @@ async fn refresh(grid: &AppGrid, (entity, payment_id): (Uuid, Uuid), reported: R
             return false;
         };
         let operation = Operation::create(grid, key, "payment_news", entity, "").draining();
-        let Ok(reply) = grid.execute(operation, command).await else {
+        let Ok(reply) = grid.execute_piggybacked(operation, command).await else {
             return false;
         };
         if let Reply::Domain(Named(Ok(domains::Done::Tickets(order::Done::Order(order))))) = &reply

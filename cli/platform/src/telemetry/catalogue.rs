@@ -107,7 +107,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count grid_errands_stuck [some kind: payment refund receipt payout mail phone signal unknown request] "outbox jobs that have been failing on the node for over a minute"
             Gauge Count grid_errands_given_up [partition] "failed outbox jobs, no longer retried"
             Counter Count grid_mails_total [outcome: sent refused] +apps "emails that the mail server accepted or rejected"
-            Gauge Count grid_mails_waiting [] +apps "emails queued on the node"
+            Gauge Count grid_mails_waiting [] +apps "emails queued on the node, and for up to three seconds after they were sent"
             Gauge Count grid_notifications_waiting [] +apps "emails and pushes that wait for room in the outboxes that the node leads"
             Counter Count grid_signals_total [outcome: taken refused] "outgoing webhooks that were accepted, or dropped after three days"
             Gauge Count grid_signals_waiting [] "outgoing webhooks queued on the node, at most one per receiver"

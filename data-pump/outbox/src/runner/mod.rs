@@ -3,7 +3,6 @@
 //! One loop scans the partitions for unfinished jobs, queues them, starts the attempts that are due, and
 //! commits their results to the log. `Job` is not an outbox job, but the handle through which a background task reports its health.
 
-mod batched_results;
 pub(crate) mod health;
 mod late_answers;
 pub(crate) mod progress;
@@ -34,7 +33,6 @@ use tokio_util::sync::CancellationToken;
 use crate::job::{JobAttempt, Priority, QueueSpec, REQUEST_QUEUE, Step, WEBHOOK_QUEUE};
 use crate::job_runner::{JobRunner, RunningJob};
 use crate::webhooks::WebhookSender;
-use batched_results::{BatchedResults, RECHECK_AFTER};
 use health::QueueHealth;
 use progress::{ExternalServices, Progress};
 use queues::Queues;
@@ -45,6 +43,8 @@ const REJECTIONS_MAX: u32 = 64;
 /// The interval of full scans of the outbox, which pick up leader changes and jobs that an operator has retried.
 const SCAN_INTERVAL: Duration = Duration::from_secs(1);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// A job whose result was queued runs again after this long, if it still exists. Its result has then been lost.
+const RECHECK_AFTER: Duration = Duration::from_secs(12);
 /// The delay of a job whose service is rate limiting.
 const BUSY_PAUSE: Duration = Duration::from_secs(1);
 
@@ -128,10 +128,9 @@ async fn run(
     stop: CancellationToken,
     scheduler: Job,
 ) {
-    let (batch, committing) = BatchedResults::new(client.clone());
     let runner_tasks = Arc::clone(&outbox.runner).background_jobs(&client);
     // Dropping this set aborts the background jobs.
-    let _background: JoinSet<()> = runner_tasks.into_iter().chain([committing]).collect();
+    let _background: JoinSet<()> = runner_tasks.into_iter().collect();
     let queue_health = QueueHealth::new(client.jobs(), &*outbox.runner);
     let mut queues = Queues::new(outbox.progress());
     // The highest job number of each partition that is already queued.
@@ -163,13 +162,13 @@ async fn run(
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
         queues.start_due(|queue, job_id, job_state| {
             let job = client.job(job_id.0, job_id.1)?;
-            let (client, outbox, batch) = (client.clone(), Arc::clone(&outbox), batch.clone());
+            let (client, outbox) = (client.clone(), Arc::clone(&outbox));
             let reporter = queue_health.job_of(queue);
             Some(async move {
                 if is_staging_id(client.grid_id()) {
                     return simulate(&client, &outbox, job_id.0, &job).await;
                 }
-                attempt(&client, &outbox, &batch, job_id, &job, job_state, reporter).await
+                attempt(&client, &outbox, job_id, &job, job_state, reporter).await
             })
         });
         let wakeups = opened.iter_mut().map(|opened| async {
@@ -272,7 +271,6 @@ async fn simulate(
 async fn attempt(
     client: &GridClient<Platform>,
     outbox: &Outbox,
-    batch: &BatchedResults,
     (partition, number): JobId,
     job: &OutboxJob,
     job_state: JobState,
@@ -350,7 +348,7 @@ async fn attempt(
             JobUpdate::GivenUp { number, reason }
         }
     };
-    if is_batched && batch.try_queue(partition, &update) {
+    if is_batched && client.queue_job_update(partition, update.clone()).is_ok() {
         return next_attempt(JobState::default(), RECHECK_AFTER, ErrorUpdate::Clear);
     }
     let is_committed = commit_update(client, partition, update).await;

@@ -12,16 +12,19 @@ use crate::clock::GridClock;
 use crate::platform::monotonic_now;
 use crate::proposer::admission::{Admission, CommandClass};
 use crate::proposer::backlog::BacklogDecision;
-use crate::proposer::command::EncodedCommand;
+use crate::proposer::command::{EncodedCommand, Handling};
+use crate::proposer::piggyback::Urgency;
 use crate::proposer::{CommitCallback, ProposalResult, Submission, overloaded};
 use crate::raft::ProposalError;
 use crate::service::wire::{BatchAck, ErasedOutcome};
-use crate::trace::{self, SpanContext};
+use crate::trace;
 
 /// The retry delay returned when the proposer's channel is full.
 const OVERLOAD_RETRY_AFTER_MS: u64 = 100;
 /// The retry delay returned when the WAL is not writable. A full disk tends to last.
 const FULL_DISK_RETRY_AFTER_MS: u64 = 2_000;
+/// How long a flush waits for its commit. The flushed entry is in the log long before, and a stalled disk must not delay a handover.
+const FLUSH_WAIT: Duration = Duration::from_millis(100);
 
 /// Receives whether a submission that has no outcome was committed. Closes without a value if the group stops.
 pub(crate) type CommitReceiver = oneshot::Receiver<Result<(), ProposalError>>;
@@ -34,7 +37,7 @@ impl RaftMember {
     /// is never called if the group stops first.
     fn submit(
         &self,
-        command: EncodedCommand,
+        (command, urgency): (EncodedCommand, Urgency),
         (now, deadline): (Instant, Instant),
         on_result: impl FnOnce(ProposalResult<'_>) + Send + 'static,
     ) {
@@ -49,6 +52,7 @@ impl RaftMember {
             body: command.body,
             deadline,
             queued: now + delay,
+            urgency,
             on_result: Box::new(on_result),
         };
         if delay.is_zero() {
@@ -66,15 +70,15 @@ impl RaftMember {
     /// Like [`Self::submit`], and emits the command's spans if it has a parent and this process traces.
     pub(crate) fn submit_traced(
         &self,
-        (command, parent): (EncodedCommand, Option<SpanContext>),
+        (command, Handling { urgency, parent }): (EncodedCommand, Handling),
         (now, deadline): (Instant, Instant),
         on_result: impl FnOnce(ProposalResult<'_>) + Send + 'static,
     ) {
         let Some(parent) = parent.filter(|_| trace::is_enabled()) else {
-            return self.submit(command, (now, deadline), on_result);
+            return self.submit((command, urgency), (now, deadline), on_result);
         };
         let replica = Arc::clone(&self.replica);
-        self.submit(command, (now, deadline), move |decision| {
+        self.submit((command, urgency), (now, deadline), move |decision| {
             let entry = decision
                 .as_ref()
                 .ok()
@@ -102,9 +106,13 @@ impl RaftMember {
     }
 
     /// Puts the pump's checkpoint into the proposer's queue. `None` if the queue is full.
-    pub(crate) fn submit_pumped(&self, index: u64) -> Option<CommitReceiver> {
+    pub(crate) fn submit_pumped(&self, index: u64, urgency: Urgency) -> Option<CommitReceiver> {
         let (on_result, receiver) = commit_channel();
-        let submission = Submission::Pumped { index, on_result };
+        let submission = Submission::Pumped {
+            index,
+            urgency,
+            on_result,
+        };
         self.submissions
             .try_send(submission)
             .ok()
@@ -118,6 +126,7 @@ impl RaftMember {
     pub(crate) fn submit_delivery(
         &self,
         delivery: Delivery,
+        urgency: Urgency,
     ) -> Result<CommitReceiver, ProposalError> {
         self.may_propose()?;
         let bytes = match &delivery {
@@ -128,11 +137,31 @@ impl RaftMember {
         let submission = Submission::Delivery {
             delivery,
             bytes,
+            urgency,
             on_result,
         };
         let submitted = self.submissions.try_send(submission);
         submitted.map_err(|_| overloaded("queue", OVERLOAD_RETRY_AFTER_MS))?;
         Ok(receiver)
+    }
+
+    /// Proposes the submissions that wait for an entry. Otherwise the next leader, or a restored grid, would repeat finished jobs.
+    pub(crate) async fn flush(&self) {
+        self.flush_within(FLUSH_WAIT).await;
+    }
+
+    /// Returns once the earlier submissions are applied, or after `wait`.
+    pub(crate) async fn flush_within(&self, wait: Duration) {
+        let (on_result, receiver) = commit_channel();
+        // The submissions of a full queue do not wait.
+        if self
+            .submissions
+            .try_send(Submission::Flush { on_result })
+            .is_ok()
+        {
+            // Work that is not committed is repeated, as after a crash.
+            let _ = tokio::time::timeout(wait, receiver).await;
+        }
     }
 
     /// Checks whether a command may be queued on this replica, and returns its backpressure delay.
@@ -156,18 +185,15 @@ impl RaftMember {
     pub(crate) fn begin(
         &self,
         command: EncodedCommand,
+        handling: Handling,
         now: Instant,
         deadline: Instant,
     ) -> OutcomeReceiver {
         let (sender, decision) = oneshot::channel();
-        self.submit_traced(
-            (command, trace::current()),
-            (now, deadline),
-            move |result| {
-                // The caller may have stopped waiting. The decision is final regardless.
-                let _ = sender.send(ErasedOutcome::of(result));
-            },
-        );
+        self.submit_traced((command, handling), (now, deadline), move |result| {
+            // The caller may have stopped waiting. The decision is final regardless.
+            let _ = sender.send(ErasedOutcome::of(result));
+        });
         decision
     }
 
@@ -177,7 +203,12 @@ impl RaftMember {
         command: EncodedCommand,
         deadline: Instant,
     ) -> Result<ErasedOutcome, ProposalError> {
-        let decision = self.begin(command, monotonic_now(), deadline);
+        let decision = self.begin(
+            command,
+            Handling::of(Urgency::Immediate),
+            monotonic_now(),
+            deadline,
+        );
         match tokio::time::timeout_at(deadline.into(), decision).await {
             Ok(Ok(result)) => result,
             // The group stopped while the command was pending, or the deadline passed.
@@ -195,7 +226,7 @@ impl RaftMember {
         let from = batch.from;
         let latest = batch.letters.iter().map(|sent| sent.at).max();
         clock.sleep_until(latest.unwrap_or_default()).await;
-        let receiver = self.submit_delivery(Delivery::Parcel(batch))?;
+        let receiver = self.submit_delivery(Delivery::Parcel(batch), Urgency::Immediate)?;
         receiver.await.map_err(|_| ProposalError::Unknown)??;
         let ack = self.replica.read_loaded(|state| {
             let taken = state.post().messages().taken(from);

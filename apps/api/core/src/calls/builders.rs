@@ -24,6 +24,7 @@ use uuid::Uuid;
 
 use super::context::ContextExt;
 use super::domains::{answer, answer_json, check_allowed, client_json, outcome_of};
+use crate::grid::Wait;
 use crate::payments::features;
 use crate::state::CoreExt;
 
@@ -209,11 +210,16 @@ pub fn submit<'a>(
         Some(fingerprint) => operation.text(fingerprint),
         None => operation.json(&command),
     };
+    let wait = match &command {
+        // A page follows each of its holds, and does not wait for the reply.
+        Command::Follow(follow) if follow.hold_id.is_some() => Wait::Piggybacked,
+        _ => Wait::Never,
+    };
     let feature_level = context.grid().client.feature_level();
     let command = app_rules::Command::of_domain(domains::Issued { by, command }, feature_level);
     Ok(context
         .grid()
-        .execute(operation, command)
+        .submit(operation, command, wait)
         .map(move |replied| {
             let done = replied
                 .map_err(|failure| failure.with_upgrade_hint(&format!("`{}`", context.name)))

@@ -138,6 +138,10 @@ pub(super) fn step(running: &RunningJob<'_>, attempt: Attempt<MailOutcome>) -> S
     let (partition, number) = (running.partition, running.job.number);
     let age_ms = running.attempt.now.millis_since(running.job.at);
     match attempt {
+        // If the result is lost, the email is sent again with the same message ID. A failure is urgent, because the user sees it.
+        Attempt::Done(result @ (MailOutcome::Sent | MailOutcome::Nowhere)) => {
+            Step::DoneBatched(domains::encode_result(&result))
+        }
         Attempt::Done(result) => Step::Done(domains::encode_result(&result)),
         Attempt::NotYet | Attempt::Busy => Step::Busy,
         Attempt::Failed(reason) | Attempt::Rejected(reason) => Step::Rejected(reason),

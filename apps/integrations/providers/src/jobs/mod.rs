@@ -94,12 +94,7 @@ impl AppJobRunner {
             }
             Some(Task::Saleroom(task)) => pay((PaymentDomain::Sale, task)).await,
             Some(Task::Mail(mail)) => {
-                let is_login = mail.kind == MailKind::LoginCode;
-                match mail::step(&running, mail::send(sender, recipient, mail).await) {
-                    // If the result is lost, the email is sent again with the same message ID, unless its code has been used.
-                    Step::Done(result) if is_login => Step::DoneBatched(result),
-                    step => step,
-                }
+                mail::step(&running, mail::send(sender, recipient, mail).await)
             }
             Some(Task::Push(push)) => {
                 let outcome = mail::push(sender, recipient, push).await;

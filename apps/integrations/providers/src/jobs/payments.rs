@@ -95,15 +95,24 @@ pub(super) async fn attempt_for_order(
         _ => {}
     }
     // `None` means that another node leads now, and runs the job.
-    let is_wanted: IsWanted = Arc::new(move || is_obsolete() == Some(false));
+    let is_wanted: IsWanted = Arc::new({
+        let is_obsolete = is_obsolete.clone();
+        move || is_obsolete() == Some(false)
+    });
     let providers = providers.only_while(&is_wanted);
-    attempt(
+    let step = attempt(
         client,
         &providers,
         (job_attempt, since),
         (PaymentDomain::Order, task),
-    )
-    .await
+    );
+    // A page that has opened too late must be closed at once.
+    let may_wait = || !matches!(task, payment::Task::Open { .. }) && is_obsolete() == Some(true);
+    match step.await {
+        // Another job has reported the payment meanwhile.
+        Step::Done(result) if may_wait() => Step::DoneBatched(result),
+        step => step,
+    }
 }
 
 async fn payer_address(

@@ -21,6 +21,8 @@ use crate::ticketing::order::OrderSpace;
 const JITTER_MS: u64 = 4_000;
 /// The retry delay of a notification when the queue of cross-partition messages is full, in ms.
 const RETRY_DELAY_MS: u64 = 1_000;
+/// How long a hold's reminder waits for an entry, in ms. Every hold has one, and most find the hold paid.
+const REMINDER_SLACK_MS: u64 = 1_000;
 /// The batch size for scheduling followers after an auction is ended by hand.
 const WAKE_BATCH_SIZE: usize = 1_000;
 /// The cost of scheduling one follower, in steps of the work budget.
@@ -106,6 +108,12 @@ pub struct FollowSpace {
 timed_domain!(FollowSpace.followers);
 
 impl FollowSpace {
+    /// When the earliest deadline needs a tick.
+    pub(crate) fn next_tick(&self) -> Option<Timestamp> {
+        let (_, follower) = self.followers.first_due()?;
+        Some(follower.due + follower.buyer.map_or(0, |_| REMINDER_SLACK_MS))
+    }
+
     /// Starts or stops following.
     ///
     /// # Errors

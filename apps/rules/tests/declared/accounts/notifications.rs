@@ -13,7 +13,7 @@ use app_rules::auctions::auction::{
 use app_rules::domains::{Answer, Task, decode_task, encode_result};
 use app_rules::{AuctionId, Command, ItemId, Reply, UserId};
 use grid_core::relay::outbox::JobUpdate;
-use grid_core::{Delivery, Timestamp};
+use grid_core::{Delivery, Space as _, Timestamp};
 use uuid::Uuid;
 
 use crate::declared::accounts::logins::{SESSION, send_account, start_session, wait};
@@ -250,6 +250,14 @@ fn a_buyer_is_warned_before_a_hold_expires_and_a_ticket_keeps_its_name() {
     };
     assert!(grid.submit(user(7), follow.into()).is_err(), "not theirs");
     grid.submit(ann, follow.into()).expect("followed");
+    let unit = grid.state(grid.layout.partition_of(EVENT.0)).space();
+    let reminder = until.0 - HOLD_REMINDER_MS;
+    assert_eq!(unit.next_deadline(), Some(reminder));
+    assert_eq!(
+        unit.next_tick(),
+        Some(reminder + 1_000),
+        "it waits for an entry"
+    );
     let left_ms = until.0.as_millis() - grid.now;
     wait(&mut grid, left_ms - 2 * HOLD_REMINDER_MS);
     assert_eq!(notifications(&mut grid, ann), [TicketsReady]);

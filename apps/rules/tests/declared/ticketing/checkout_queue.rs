@@ -11,6 +11,7 @@ use app_rules::ticketing::order::{
 };
 use app_rules::ticketing::waiting_room::{self, NewRoom, SecretChoice};
 use app_rules::{Command, HoldId, LEVEL_CHECKOUT_QUEUE, Moment, Query, Unit, UserId};
+use grid_core::Space as _;
 
 use super::orders::{
     EVENT, HOLD_MS, check_out, checkout_opened, current_order, grid_with_seats,
@@ -367,4 +368,23 @@ fn a_room_admits_at_the_lower_of_its_pace_and_the_hosts_rate() {
     set_pace(&mut grid, 120);
     tick(&mut grid, 1_000);
     assert_eq!(estimate_s(&mut grid), Some(10), "idle time does not count");
+}
+
+#[test]
+fn the_copy_of_a_new_order_may_wait_but_not_its_payment_page() {
+    let mut grid = grid_with_seats(1);
+    let order = start(&mut grid, user(1), &[1]);
+    open_page(&mut grid, order.order_id);
+    let state = grid.state(grid.layout.partition_of(EVENT.0));
+    let sent = state.post().messages().after(0, usize::MAX);
+    let may_wait: Vec<_> = sent
+        .map(|sent| Unit::may_message_wait(&sent.letter))
+        .collect();
+    assert_eq!(may_wait, [true, false]);
+    let unit = state.space();
+    assert_eq!(
+        unit.next_tick(),
+        unit.next_deadline(),
+        "a hold ends on time"
+    );
 }

@@ -77,16 +77,22 @@ async fn execute(
     operation: Operation,
     command: waiting_room::Command,
 ) -> Result<Reply, Failure> {
-    submit(context, operation, Command::WaitingRoom(command)).await
+    let command = Command::WaitingRoom(command);
+    reply_of(context.grid().execute(operation, command).await)
 }
 
-/// Submits a command that a room replies to. A grid at an older feature level may not know it.
+/// Submits a command that takes a place. A crowd sends hundreds a second, so they are gathered.
 pub(super) async fn submit(
     context: CallContext<'_>,
     operation: Operation,
     command: Command,
 ) -> Result<Reply, Failure> {
-    match context.grid().execute(operation, command).await {
+    reply_of(context.grid().execute_gathered(operation, command).await)
+}
+
+/// Unwraps a room's reply. A grid at an older feature level may not know the command.
+fn reply_of(replied: Result<UnitReply, Failure>) -> Result<Reply, Failure> {
+    match replied {
         Ok(UnitReply::WaitingRoom(Ok(reply))) => Ok(reply),
         Ok(UnitReply::WaitingRoom(Err(rejection))) => Err(refused(&rejection)),
         Ok(_) => Err(Failure::unexpected("another domain's reply")),
