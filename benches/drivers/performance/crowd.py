@@ -21,6 +21,8 @@ from .usage import UsageMeter
 RUN_TIMEOUT_S = 3 * 3600
 # Emails follow the tickets, and belong to a purchase's cost.
 MAIL_QUIET_S = 2
+# Each leader records every entry that it proposes.
+ENTRIES = "grid_entry_commands_count"
 
 
 @contextmanager
@@ -52,6 +54,7 @@ def run_crowd(program: str, venue: str, arguments: str, *options: str, idle_s: f
         with stepwise(grid, *words, status=status) as (steps, run):
             run["pages_at"] = stripe.pages_at
             grid.await_sql()
+            [entries] = grid.metrics(ENTRIES)
             meter = UsageMeter(grid)
             idle = meter.read()
             time.sleep(idle_s)
@@ -67,6 +70,7 @@ def run_crowd(program: str, venue: str, arguments: str, *options: str, idle_s: f
                 grid.await_sql()
                 end = meter.read()
                 run["elections"] = grid.terms() - terms
+                run["entries"] = grid.metrics(ENTRIES)[0] - entries
                 run["nodes_s"] = end.nodes_s - start.nodes_s
                 run["idle_s"] = (start.nodes_s - idle.nodes_s) / (start.at_s - idle.at_s) * (end.at_s - start.at_s)
                 run["threads_s"] = {name: ns / 1e9 for name, ns in (end.thread_ns - start.thread_ns).most_common()}

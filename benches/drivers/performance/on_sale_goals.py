@@ -117,6 +117,8 @@ def purchase(part: Any) -> list[Row]:
             Row(f"{name}: emails for a purchase", median(run["emails"] / people for run in own), least=1),
             Row(f"{name}: runs with a failed purchase", is_complete.count(False), most=0),
         ]
+    entries = median(run["entries"] / run["crowd"]["people"] for run in runs[OURS])
+    rows += [Row("log entries for a purchase", entries, most=9)]
     if RELEASED in runs:
         share = median(cost_ms(ours) / cost_ms(theirs) for ours, theirs in zip(runs[OURS], runs[RELEASED]))
         rows += [Row("pairs", part["pairs"]), Row("share of d99df7a's processor time, %", 100 * share, most=60)]
