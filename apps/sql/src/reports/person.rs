@@ -19,7 +19,8 @@ const PARTS: [(&str, &str); 33] = [
     (
         "waiting_rooms",
         "SELECT entity AS event_id, at, kind, step.value AS details FROM changes, jsonb_each(payload -> 'WaitingRoom') AS step \
-         WHERE kind IN ('room_joined', 'room_left', 'room_pass_ended') AND step.value ->> 'user' = $::text",
+         WHERE kind IN ('room_joined', 'room_reserved', 'room_place_transferred', 'room_left', 'room_pass_ended') \
+         AND $::text IN (step.value ->> 'user', step.value ->> 'from', step.value ->> 'to')",
     ),
     ("holds", "SELECT * FROM holds WHERE buyer = $"),
     ("bids", "SELECT * FROM bids WHERE bidder = $"),
