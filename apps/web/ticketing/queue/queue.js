@@ -53,8 +53,9 @@ export class WaitingRoom {
     this.marker = null;
     /** @type {FoundPlace | null} */
     this.place = null;
-    /** @type {string | undefined} */
-    this.credential = location.hash.startsWith(CREDENTIAL_MARK) ? location.hash.slice(CREDENTIAL_MARK.length) : (stored(device, CREDENTIAL_AS + this.eventId) ?? undefined);
+    const linked = location.hash.startsWith(CREDENTIAL_MARK) ? location.hash.slice(CREDENTIAL_MARK.length) : undefined;
+    /** A stranger's link must not replace the stored one. @type {string | undefined} */
+    this.credential = stored(device, CREDENTIAL_AS + this.eventId) ?? linked;
     this.isSaved = true;
     /** @type {number | undefined} */
     this.ahead = undefined;

@@ -246,6 +246,12 @@ impl Waiter {
         self.is_unknown || is_admitted
     }
 
+    /// A guest who confirms an email address returns to a rank that counted as left.
+    fn never_growing(&self, ahead: Option<u32>) -> Option<u32> {
+        let before = self.notified.and_then(|(_, position, _)| position.ahead);
+        ahead.map(|ahead| ahead.min(before.unwrap_or(ahead)))
+    }
+
     fn update(
         &mut self,
         event_id: EventId,
@@ -255,7 +261,7 @@ impl Waiter {
         room: &RoomView,
     ) {
         let state = state_of(place, Some(room));
-        let position = position(place.ahead, Some(room));
+        let position = position(self.never_growing(place.ahead), Some(room));
         let pass_ends_at = match place.standing {
             EntryStatus::Admitted { expires_at } => Some(expires_at),
             _ => None,
@@ -284,7 +290,7 @@ impl Waiter {
 
     /// Sends a waiting user's position, and returns whether there was an update.
     fn notify(&mut self, event_id: EventId, marker: &Marker, now: Instant) -> bool {
-        let ahead = self.rank.map(|rank| marker.ahead(rank));
+        let ahead = self.never_growing(self.rank.map(|rank| marker.ahead(rank)));
         let has_pass = self.notified.is_some_and(|(state, ..)| state == "admitted");
         let is_admitted = self.rank.is_some_and(|rank| rank < marker.room.next_rank);
         if self.is_unknown || has_pass || is_admitted {
