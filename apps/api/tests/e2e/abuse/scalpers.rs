@@ -221,6 +221,7 @@ async fn the_marker_names_the_first_reason_why_the_queue_stands_still() {
             json!({"on_sale_at": in_hours(2)}),
             "not_started",
         ),
+        ("edit_event", json!({"sale": "by_hand"}), "not_started"),
         ("edit_event", json!({"sale": "open"}), "paused"),
         ("edit_event", json!({"sale": "close"}), "stopped"),
         ("cancel_event", json!({}), "cancelled"),

@@ -60,13 +60,17 @@ pub(super) fn edit_event(
     let old_terms = old_terms.without_hall();
     let (expected, step) = (edit.version, edit.sale);
     let level = context.feature_level();
+    // The first edit of an event that opens by hand changes only this, which the views would otherwise miss.
+    let must_store = level >= LEVEL_FAIR_ON_SALE
+        && step == Some(SaleStep::ByHand)
+        && old.opening != Opening::Awaited;
     let mut old = old.clone();
     if level >= LEVEL_ORDER_TERMS {
         old.infer_legacy_states(&old_terms);
     }
     let (terms, mut settings) = edited((old_terms.clone(), old.clone()), edit, (now, level))?;
     // An edit that changes nothing overwrites nothing, so its version is not checked.
-    if terms == old_terms && settings == old {
+    if terms == old_terms && settings == old && !must_store {
         return events.show(event_id).ok_or_else(event_not_found);
     }
     check_version(expected, old.version)?;

@@ -4,6 +4,7 @@
 
 use app_rules::EventId;
 use app_rules::ticketing::box_office::LATECOMERS_MS;
+use app_rules::ticketing::show::Opening;
 use app_rules::ticketing::waiting_room::{Phase, Query, RoomView};
 use gateway::Failure;
 use gateway::calls::{CallContext, Positioned};
@@ -154,14 +155,17 @@ impl Sale {
     fn of(event: &EventView) -> Result<Self, Failure> {
         let card = event.show.as_ref();
         let is_stopped = card.is_some_and(|card| card.closed_by_hand);
-        let opens_by_hand = card.is_some_and(|card| card.opens_by_hand || card.draft);
+        let starts_at = time_from(&event.starts_at, "starts_at")?;
+        // An event that was created with `opens_by_hand` at an earlier feature level has only the placeholder.
+        let is_scheduled = |at: &Timestamp| {
+            *at != Opening::placeholder(starts_at) && !card.is_some_and(|card| card.draft)
+        };
         Ok(Self {
             is_cancelled: event.cancelled,
             is_stopped,
-            on_sale_at: Some(time_from(&event.on_sale_at, "on_sale_at")?)
-                .filter(|_| !opens_by_hand),
+            on_sale_at: Some(time_from(&event.on_sale_at, "on_sale_at")?).filter(is_scheduled),
             ends_at: match is_stopped {
-                true => Some(time_from(&event.starts_at, "starts_at")? + LATECOMERS_MS),
+                true => Some(starts_at + LATECOMERS_MS),
                 false => card.and_then(|card| card.off_sale_at).map(|at| at.0),
             },
             has_free_seats: event.sections.iter().any(|section| section.available > 0),
