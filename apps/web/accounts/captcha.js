@@ -6,7 +6,7 @@ import { language } from "../common/language.js";
 
 const LOAD_MS_MAX = 10_000;
 /** The response if the widget fails. The gateway accepts it only while the provider is down. */
-const UNAVAILABLE = "unavailable";
+export const UNAVAILABLE = "unavailable";
 
 /** @param {Widget} widget @returns {Promise<Provider | undefined>} */
 function load({ api, script_url: address }) {
@@ -28,7 +28,7 @@ function load({ api, script_url: address }) {
 /**
  * Resolves to the response for the gateway.
  * @param {Widget} widget
- * @param {Element} before the widget appears above it. It must not be in a modal dialog, which would cover the provider's puzzle.
+ * @param {Element} before the widget appears above it. A dialog around it stops being modal, so that it cannot cover the provider's puzzle.
  * @returns {Promise<string>}
  */
 export async function solveCaptcha(widget, before) {
@@ -38,6 +38,9 @@ export async function solveCaptcha(widget, before) {
   }
   const box = make("div", { class: "captcha" });
   before.before(box);
+  const dialog = box.closest("dialog");
+  dialog?.close();
+  dialog?.show();
   let id = "";
   try {
     return await new Promise((done) => {

@@ -18,7 +18,7 @@ import { bearer, Spacegrid, SpacegridError, trusted } from "../../../client/npm/
 import { claimsOf, LoginFailed, OpenId } from "./openid.js";
 import { emptyPocket } from "../ticketing/shop/pocket.js";
 import { leaveNothing, successor } from "./renewal.js";
-import { ACCOUNT_AS, PAYER_AS, SESSION_AS, storedSession, VISITOR_AS } from "./storedlogin.js";
+import { ACCOUNT_AS, PAYER_AS, QUEUED_AS, SESSION_AS, storedSession, VISITOR_AS } from "./storedlogin.js";
 import { device, forgetTexts, store, stored, tab } from "../common/storage.js";
 
 const RETURN_AS = "spacegrid.return";
@@ -107,6 +107,7 @@ function enter(next) {
   store(tab, SESSION_AS, next.isOfAccount ? null : next);
   if (next.isOfAccount) {
     store(device, ACCOUNT_AS, next);
+    store(device, QUEUED_AS, null);
   }
   watchEnd(session);
 }
@@ -166,9 +167,7 @@ export function forget() {
     forgetTexts();
     store(device, ACCOUNT_AS, null);
   }
-  if (stored(device, PAYER_AS)?.token === session?.token) {
-    store(device, PAYER_AS, null);
-  }
+  [PAYER_AS, QUEUED_AS].forEach((name) => stored(device, name)?.token === session?.token && store(device, name, null));
   session = null;
   store(tab, SESSION_AS, null);
 }
@@ -176,6 +175,11 @@ export function forget() {
 /** Shares a guest's login with this browser's other tabs, because a bank's app may return to a new one. */
 export function keepOnDevice() {
   store(device, PAYER_AS, session);
+}
+
+/** Shares a guest's login with this browser's other tabs while the guest is in a waiting room. @param {boolean} isQueued */
+export function keepWhileQueued(isQueued) {
+  guestsRole() === "buyer" && store(device, QUEUED_AS, isQueued ? session : null);
 }
 
 /** How long a session needs no renewal. @param {Session} session */

@@ -3,7 +3,7 @@
 import { announceLogin } from "./identity.js";
 import { offerLogin } from "./loginform.js";
 import { OpenId } from "./openid.js";
-import { answerOf, at } from "../common/page.js";
+import { at } from "../common/page.js";
 
 let onLoggedIn = () => {};
 
@@ -29,6 +29,8 @@ export async function askForLogin(login) {
   return new Promise((resolve) => {
     // The `close` event can come after the new connection has opened, and the visitor's action must be pending by then.
     onLoggedIn = () => resolve(true);
-    void answerOf(dialog).then(() => resolve(false));
+    // A CAPTCHA closes the dialog and opens it again.
+    dialog.onclose = () => dialog.open || resolve(false);
+    dialog.showModal();
   });
 }

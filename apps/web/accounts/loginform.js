@@ -4,12 +4,15 @@
 /** @import { Login } from "../../../client/npm/spacegrid.js" */
 import { offerAccounts } from "./entrance.js";
 import { attempt, filled, onSubmit } from "./forms.js";
-import { goToLogin, start } from "./identity.js";
+import { start } from "./identity.js";
 import { t } from "../common/language.js";
 import { LoginFailed } from "./openid.js";
-import { at, codeOf, show } from "../common/page.js";
+import { at, codeOf, failureText, Said, show } from "../common/page.js";
 import { PageClient } from "../common/partial.js";
 import { bearer, Spacegrid } from "../../../client/npm/spacegrid.js";
+
+/** A little more than the gateway waits for the CAPTCHA's provider. */
+const UNVERIFIED_MS_MAX = 5_000;
 
 /** Starts a session if the gateway accepts its token. @param {Tokens} tokens */
 export async function startChecked(tokens) {
@@ -32,14 +35,12 @@ async function logInAsGuest(anonymous, onDone) {
     if (codeOf(error) !== "captcha_required") {
       throw error;
     }
-    if (at("guest").closest("dialog")) {
-      // A modal dialog would cover the provider's puzzle.
-      goToLogin();
-      return;
-    }
-    const { solveCaptcha } = await import("./captcha.js");
+    const { solveCaptcha, UNAVAILABLE } = await import("./captcha.js");
     const captcha = await solveCaptcha(/** @type {{detail: Widget}} */ (error).detail, at("guest-part"));
-    start(await anonymous.post("/v1/guests", { captcha }));
+    // Otherwise the client would wait in silence for a provider that is down.
+    const options = captcha === UNAVAILABLE ? { deadlineMs: UNVERIFIED_MS_MAX } : {};
+    const explain = (/** @type {unknown} */ failure) => Promise.reject(captcha === UNAVAILABLE ? new Said(failureText(error)) : failure);
+    start(await anonymous.post("/v1/guests", { captcha }, options).catch(explain));
   }
   onDone();
 }

@@ -123,7 +123,7 @@ const BY_CODE = {
   mailbox_has_place: t("Your email address already has a position in this queue. Please continue on the device where you joined."),
   too_many_joins: t("You have joined this queue too often. Please contact the organiser."),
   place_in_use: t("You already have seats in another tab or login. Please continue there."),
-  captcha_required: t("We could not verify that you are a person. Please try again."),
+  captcha_required: t("We could not verify that you are a person. Please try again, or log in to an account."),
   unit_rejected: NOT_NOW,
   unit_failed: OUR_FAULT,
   deployment_refused: NOT_NOW,

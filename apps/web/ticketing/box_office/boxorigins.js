@@ -28,7 +28,7 @@ function remove(origin) {
     done(t("Queue positions removed: {places}. Seats released: {seats}.", { places: number(total.places), seats: number(total.seats) }));
   };
   const text = t("These customers lose their queue positions and unpaid reservations. Tickets stay valid. Guests from a removed network must confirm an email address to try again.");
-  return askFirst({ title: nameOf(origin), text, yes: t("Remove"), deed });
+  return askFirst({ title: nameOf(origin), text: `${text} ${t("This cannot be undone.")}`, yes: t("Remove"), deed });
 }
 
 /** @param {OriginSummary} origin */
@@ -42,7 +42,7 @@ function originCard(origin) {
   ];
   const button = make("button", { type: "button", "data-key": origin.origin_id, click: () => trying(() => remove(origin)) }, t("Remove"));
   const title = make("h3", {}, nameOf(origin), " ", origin.removed ? make("span", { class: "badge bad" }, t("Removed")) : null);
-  return make("li", { class: "card" }, title, make("dl", { class: "figures" }, ...figures), button);
+  return make("li", { class: "card" }, title, make("dl", { class: "figures" }, ...figures), origin.removed && origin.places + origin.held === 0 ? null : button);
 }
 
 export async function lookAtOrigins() {

@@ -57,6 +57,8 @@ export class WaitingRoom {
     /** A stranger's link must not replace the stored one. @type {string | undefined} */
     this.credential = stored(device, CREDENTIAL_AS + this.eventId) ?? linked;
     this.isSaved = true;
+    /** The number of the place that the visitor left on this page. The grid reports a removed place in the same way. */
+    this.leftNumber = -1;
     /** @type {number | undefined} */
     this.ahead = undefined;
     this.findAt = 0;
@@ -73,6 +75,13 @@ export class WaitingRoom {
     });
     at("queue-join").addEventListener("click", () => this.join());
     at("queue-leave").addEventListener("click", async () => (await answerOf(at("leave-dialog"))) === "leave" && this.leave());
+    addEventListener("storage", ({ key }) => {
+      // Another tab has joined or left.
+      if (key === CREDENTIAL_AS + this.eventId) {
+        this.credential = stored(device, key) ?? this.credential;
+        void this.load();
+      }
+    });
     // Browsers slow the timers of hidden tabs.
     document.addEventListener("visibilitychange", () => document.hidden || void this.poll());
   }
@@ -83,6 +92,11 @@ export class WaitingRoom {
 
   get isHalted() {
     return HALTED.has(this.marker?.state ?? "");
+  }
+
+  /** Whether no further turn will come. */
+  get isOver() {
+    return CLOSED.has(this.marker?.state ?? "");
   }
 
   /** The pass, while it can hold seats. */
@@ -125,9 +139,9 @@ export class WaitingRoom {
     return request("GET", path, { headers: this.login.isPublic ? {} : await this.login.headers(), patienceMs });
   }
 
-  /** @param {string} path @param {object} body */
-  async post(path, body) {
-    return request("POST", path, { headers: await this.login.headers(), body });
+  /** @param {string} path @param {object} body @param {number} [patienceMs] */
+  async post(path, body, patienceMs) {
+    return request("POST", path, { headers: await this.login.headers(), body, patienceMs });
   }
 
   /** Reads the marker and the visitor's place now. */
@@ -241,12 +255,18 @@ export class WaitingRoom {
     /** @type {TakenPlace} */
     let taken;
     try {
-      taken = await this.post(`${this.path}/place`, { credential, captcha });
+      taken = await this.post(`${this.path}/place`, { credential, captcha }, captcha === "unavailable" ? 0 : undefined);
     } catch (error) {
       const code = rejectionCode(error);
       if (error instanceof Rejected && code === "captcha_required" && !captcha) {
+        say(at("queue-message"), "info", t("Please confirm that you are a person."));
         const { solveCaptcha } = await import("../../accounts/captcha.js");
-        return this.take(credential, await solveCaptcha(/** @type {Widget} */ (error.detail), at("queue-message")));
+        const response = await solveCaptcha(/** @type {Widget} */ (error.detail), at("queue-message"));
+        say(at("queue-message"), "info", "");
+        return this.take(credential, response);
+      }
+      if (code === "unavailable" && captcha) {
+        throw new Rejected("captcha_required");
       }
       if (code === "unauthenticated" && (await this.login.ask())) {
         return this.take(credential);
@@ -291,7 +311,9 @@ export class WaitingRoom {
     return this.act(async () => {
       if (this.place?.own || (await this.take(this.credential))) {
         await request("DELETE", `${this.path}/queue`, { headers: await this.login.headers() });
+        this.leftNumber = this.place?.number ?? -1;
         this.place && this.setPlace({ ...this.place, pass: undefined, state: this.place.state === "admitted" ? "given_back" : "left" });
+        store(device, CREDENTIAL_AS + this.eventId, null);
       }
     });
   }
@@ -301,7 +323,7 @@ export class WaitingRoom {
     if (marker === null) {
       return;
     }
-    const [kind, text, note] = wordsOf(marker, place, this.isSaved);
+    const [kind, text, note] = wordsOf(marker, place, { isSaved: this.isSaved, hasLeft: place?.number === this.leftNumber });
     show(at("queue"), true);
     // The same words again would be read aloud again.
     if (at("queue-state").textContent !== text) {
@@ -313,7 +335,7 @@ export class WaitingRoom {
     this.opening.at = (isGathering && marker.opens_at) || null;
     show(at("opening-part"), isGathering);
     this.showPosition(marker);
-    const [isAdmitted, isClosed] = [place?.state === "admitted", CLOSED.has(marker.state)];
+    const [isAdmitted, isClosed] = [place?.state === "admitted", this.isOver];
     const needsTaking = this.takesTurn && isAdmitted && !place?.own && !this.isHalted;
     show(at("queue-join"), needsTaking || (!this.isAlive && !isClosed));
     at("queue-join").textContent = needsTaking ? t("Continue") : place ? t("Join again") : t("Join the waiting room");
@@ -326,7 +348,7 @@ export class WaitingRoom {
   /** @param {QueueMarker} marker */
   showPosition(marker) {
     const { rank, state, number, ahead: exact } = this.place ?? {};
-    const isKnown = this.isAlive && state !== "admitted" && typeof rank === "number" && !CLOSED.has(marker.state);
+    const isKnown = this.isAlive && state !== "admitted" && typeof rank === "number" && !this.isOver;
     show(at("position-part"), isKnown);
     if (!isKnown) {
       this.ahead = undefined;

@@ -23,7 +23,7 @@ const SENTENCES = {
   mailbox_has_place: t("Your email address already has a position in this queue. Please continue on the device where you joined."),
   too_many_joins: t("You have joined this queue too often. Please contact the organiser."),
   place_in_use: t("You already have seats in another tab or login. Please continue there."),
-  captcha_required: t("We could not verify that you are a person. Please try again."),
+  captcha_required: t("We could not verify that you are a person. Please try again, or log in to an account."),
   wrong_code: t("This code is incorrect or has expired. Please request a new one."),
   too_many_codes: t("Too many codes were requested. Please try again in an hour."),
   quota_exceeded: t("You have reached a limit. Please try again later."),

@@ -57,14 +57,22 @@ function reasonOf({ state }) {
   return reasons[state];
 }
 
-/** @param {QueueMarker} marker @param {FoundPlace | null} place @param {boolean} isSaved whether the browser has stored the place's credential @returns {Words} */
-export function wordsOf(marker, place, isSaved) {
+/**
+ * @param {QueueMarker} marker
+ * @param {FoundPlace | null} place
+ * @param {{isSaved: boolean, hasLeft: boolean}} known whether the browser has stored the place's credential, and the visitor left on this page
+ * @returns {Words}
+ */
+export function wordsOf(marker, place, { isSaved, hasLeft }) {
   const [reason, isClosed, end] = [reasonOf(marker), CLOSED.has(marker.state), place && ENDS[place.state]];
   const time = marker.opens_at ? moment(marker.opens_at, serverClock.now()) : "";
   const start = marker.state === "not_started" && time ? t("Sales start: {time}", { time }) : "";
   if (isClosed && reason) {
     const note = marker.state === "sold_out" && isAlive(place) ? t("You keep your position in case tickets are returned.") : "";
     return end && place?.state === "bought" && marker.state !== "cancelled" ? [end[0], end[1], ""] : ["bad", reason, note];
+  }
+  if (end?.[0] === "info" && !hasLeft) {
+    return ["info", t("You left the queue, or the organiser removed your position."), REJOIN];
   }
   if (end) {
     return end;

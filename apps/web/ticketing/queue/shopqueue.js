@@ -1,5 +1,5 @@
 /** The waiting room inside the shop: it uses the shop's login, and shows the time left of the visitor's turn. */
-import { announceLogin, goToLogin, hasAccount, identity, isStillLoggedIn, start } from "../../accounts/identity.js";
+import { announceLogin, goToLogin, hasAccount, identity, isStillLoggedIn, keepWhileQueued, start } from "../../accounts/identity.js";
 import { t } from "../../common/language.js";
 import { announce, at, Countdown, duration, show, spokenDuration } from "../../common/page.js";
 import { WaitingRoom } from "./queue.js";
@@ -15,6 +15,7 @@ export function shopQueue(eventId, onChange) {
     marksS: [120, 60, 30],
   });
   let hasRenewed = false;
+  let wasQueued = false;
   /** @type {WaitingRoom} */
   const room = new WaitingRoom({
     eventId,
@@ -39,6 +40,10 @@ export function shopQueue(eventId, onChange) {
     onChange: () => {
       turn.at = (room.pass && room.place?.expires_at) || null;
       show(at("pass"), Boolean(room.pass));
+      if (room.place?.own && (room.isAlive ? !wasQueued : room.place.state === "bought")) {
+        wasQueued = room.isAlive;
+        keepWhileQueued(wasQueued);
+      }
       onChange();
     },
   });

@@ -3,7 +3,7 @@
  * serves it as one file. It leads to the shop shortly before the visitor's turn.
  */
 /** @import { QueueLogin } from "./queue.js" */
-import { NEW_GUEST_AS, SESSION_AS, storedSession, VISITOR_AS } from "../../accounts/storedlogin.js";
+import { NEW_GUEST_AS, QUEUED_AS, SESSION_AS, storedSession, VISITOR_AS } from "../../accounts/storedlogin.js";
 import { serverClock } from "../../common/countdown.js";
 import { at, show } from "../../common/elements.js";
 import { chooseLanguage, t } from "../../common/language.js";
@@ -47,6 +47,7 @@ const login = {
     session = { token, startsAt: Date.now(), endsAt: Date.now() + lifeS * 1_000, refreshToken: null, isOfProvider: false, name: "" };
     store(tab, SESSION_AS, session);
     store(tab, NEW_GUEST_AS, token);
+    store(device, QUEUED_AS, session);
   },
   async ask() {
     const { description, goToLogin } = await loadIdentity();

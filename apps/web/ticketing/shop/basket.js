@@ -65,6 +65,7 @@ export class Basket {
     this.seatsMax = Infinity;
     /** Whether seats may be chosen: where there is a waiting room, not before the visitor's turn. */
     this.isOpen = true;
+    this.hasHall = false;
     /** Whether seats are being asked for. */
     this.isTaking = false;
     this.asking = 0;
@@ -289,6 +290,7 @@ export class Basket {
 
   /** The hall is here, or its next version: the visitor is told of seats of theirs that it has no more. */
   hallChanged() {
+    this.hasHall = true;
     this.choice.restore();
     this.whyNot && this.picked.clear();
     this.holds.forEach((hold) => this.isDoomed(hold) && this.holds.delete(hold.hold_id));
@@ -327,7 +329,10 @@ export class Basket {
 
   /** Seats of the visitor's have changed: by somebody else or the house, or by themselves in another tab. */
   async askWhose() {
+    const holds = this.holds.size;
     await this.load();
+    // The staff may have removed the visitor's place too.
+    this.holding.pass && this.holds.size < holds && this.onNotAdmitted();
     const lost = this.isTaking ? [] : this.choice.dropTaken();
     const owned = this.marks();
     const taken = lost.filter((label) => !owned.has(label));
@@ -585,7 +590,7 @@ export class Basket {
     fillSeats(at("picked"), lines.map((some) => seatLine({ name: seatsWords(some), seats: some, price: this.choice.totalOf(some), leave: () => this.toggle(some) })));
     at("hold").textContent = total ? t("Reserve {count} seats for {money}", { count: this.picked.size, money: money(total) }) : t("Reserve these seats");
     // A code may buy before the sale begins; the grid knows which.
-    at("hold").disabled = at("best").disabled = this.stage === "early" && this.code === "";
+    at("hold").disabled = at("best").disabled = !this.hasHall || (this.stage === "early" && this.code === "");
   }
 
   showHeld() {

@@ -27,6 +27,7 @@ const LAYOUT_DEADLINE_MS = 60_000;
 const LAYOUT_SPREAD_MS = 2_000;
 const LAYOUT_AGAIN_MS = 5_000;
 const TICK_MS = 250;
+const MARKER_CACHED_S = 1.5;
 /** The rate of seat updates in a hidden tab and in the waiting room, where no seat can be chosen. */
 const IDLE_UPDATES_PER_S = 0.2;
 /** A change of rate costs a request, which a brief absence is not worth. */
@@ -80,7 +81,8 @@ function setPace() {
 async function loadQueue() {
   const onChange = () => {
     basket.admit(!queue?.isClosed, queue?.pass);
-    show(at("map-closed"), Boolean(queue?.isClosed));
+    show(at("map-closed"), Boolean(queue?.isClosed && !queue.isOver));
+    queue?.marker?.presale && at("price-code-part").setAttribute("open", "");
     setPace();
     showTitle();
   };
@@ -231,6 +233,8 @@ function takeShow(edited) {
   if (told && edited.version < told.version) {
     return;
   }
+  // The marker tells whether the edit has stopped the visitor's turn, once its cached copy has expired.
+  told && queue?.pass && queue.pollIn(MARKER_CACHED_S);
   told = edited;
   event &&= { ...event, ...termsOf(edited) };
   showEvent();

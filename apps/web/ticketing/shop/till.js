@@ -6,7 +6,7 @@
 /** @import { Hold, Money } from "../../../../client/npm/spacegrid.js" */
 import { t } from "../../common/language.js";
 import { at, failureText, grid, Said, say, show, watchOwn } from "../../common/page.js";
-import { description, isByLink, isPassing, keepOnDevice } from "../../accounts/identity.js";
+import { description, isByLink, isPassing, keepOnDevice, keepWhileQueued } from "../../accounts/identity.js";
 import { minorOf, digitsOf, show as money, sum } from "../../common/money.js";
 import { keepBuyer, readPerson, showBuyer } from "../../accounts/buyer.js";
 import { PaymentPage } from "./checkout.js";
@@ -185,6 +185,8 @@ export class Till {
     }
     await keepBuyer(await (this.buyer ?? readPerson()));
     this.buyer = null;
+    // The next user of a shared device must not find the tickets.
+    keepWhileQueued(false);
     const [first, ...others] = this.holds.map((hold) => hold.hold_id);
     const share = at("from-wallet").checked ? this.share : null;
     const wanted = {

@@ -17,14 +17,18 @@ const JOIN: &str = "#queue:not([hidden]) #queue-join:not([hidden])";
 const COSTS: &str = "(all => [all.length, all.filter(it => it.connectEnd > it.connectStart).length, all.reduce((sum, it) => sum + it.transferSize, 0)])
     ([...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')])";
 
-/// Returns the event's ID. Its room opens when the host opens it.
-async fn event_with_room(grid: &Grid, guests_per_address: u32) -> String {
+async fn new_event(grid: &Grid, guests_per_address: u32) -> String {
     let body = json!({
         "name": "The <big> night", "artist": "Everybody", "venue": "Arena", "currency": "EUR",
         "starts_at": in_hours(48), "on_sale_at": in_hours(-1), "max_seats_per_buyer": 2, "guests_per_address": guests_per_address,
         "sections": [{"name": "Floor", "price": "20.00", "rows": [{"name": "A", "seats": 100}]}]
     });
-    let event = text(&offer(grid, "/v1/events", body).await["event_id"]).to_owned();
+    text(&offer(grid, "/v1/events", body).await["event_id"]).to_owned()
+}
+
+/// Returns the event's ID. Its room opens when the host opens it.
+async fn event_with_room(grid: &Grid, guests_per_address: u32) -> String {
+    let event = new_event(grid, guests_per_address).await;
     let room = json!({"rate_per_minute": 1, "opens_at": in_hours(1)});
     offer(grid, &format!("/v1/events/{event}/waiting-room"), room).await;
     event
@@ -90,7 +94,8 @@ async fn a_guest_gets_a_place_with_few_bytes_keeps_it_in_a_new_tab_and_is_led_to
     first.assert_clean();
     assert_accessible(&mut first, "waiting-1-early.png").await;
 
-    // The new tab has no login.
+    // The guest's login has ended, so the new tab has only the credential.
+    first.eval("delete localStorage['spacegrid.queued']").await;
     let mut page = browser.tab(&first, &link).await;
     first.close().await;
     page.until(&has_text("name", "The <big> night")).await;
@@ -136,6 +141,11 @@ async fn a_guest_gets_a_place_with_few_bytes_keeps_it_in_a_new_tab_and_is_led_to
     click(&mut page, "#best:enabled").await;
     page.until(&shows("#held li", 2)).await;
     page.assert_clean();
+
+    let mut reopened = browser.tab(&page, &link).await;
+    page.close().await;
+    reopened.until(&shows("#held li", 2)).await;
+    reopened.assert_clean();
     grid.stop().await;
 }
 
@@ -194,5 +204,16 @@ async fn a_guest_solves_the_captcha_and_confirms_an_email_address_to_join() {
         page.ignore_errors_for(rejected);
     }
     page.assert_clean();
+
+    // Without a room, the CAPTCHA shows in the shop's login dialog, and the request for seats continues.
+    let link = format!("{}/event/{}", grid.gateway(0), new_event(&grid, 1).await);
+    let mut page = browser.page(&link, PHONE).await;
+    click(&mut page, "#best:enabled").await;
+    click(&mut page, "dialog[open] #guest").await;
+    page.until("document.querySelector('dialog[open]:not(:modal) #human')")
+        .await;
+    page.screenshot("waiting-6-captcha.png").await;
+    click(&mut page, "#human").await;
+    page.until(&shows("#held li", 2)).await;
     grid.stop().await;
 }
