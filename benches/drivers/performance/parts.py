@@ -49,7 +49,13 @@ PEER_ROUNDS_MAX = 3
 MINUTE_S = 60
 # Well below the provider's limit, so that neither build queues.
 PURCHASES_PER_S = 15
-ARRIVALS_PER_S = 100
+# The share that the form for a new event sets.
+GUESTS_PER_ADDRESS = 4
+SCRIPT_GUESTS = 2000
+ONE_ADDRESS_PERCENT = 2.5
+# The last arrivals have their place by then.
+ARRIVALS_MARGIN_S = 2
+POSITIONS_S = 30
 # Few holds are paid, so that the seats last.
 WATCHED = WatchedSale(rate=2000, seconds=30, connections=1000, watchers=5000, purchases=0, paying=10)
 
@@ -152,14 +158,18 @@ def stages(options: Namespace) -> None:
     record("stages", options, [OURS], asdict(sale)).alternate({OURS: run}, options.pairs)
 
 
-def record_crowd(options: Namespace, arguments: str, outage_s: int = 0) -> None:
-    run = partial(run_crowd, os.environ[OURS], VENUE, arguments, outage_s=outage_s)
+def record_crowd(options: Namespace, arguments: str, outage_s: int = 0, arrivals_s: int = 0) -> None:
+    arguments += f" --guests-per-address={GUESTS_PER_ADDRESS}"
+    run = partial(run_crowd, os.environ[OURS], VENUE, arguments, outage_s=outage_s, arrivals_s=arrivals_s)
     record(options.current, options, [OURS], {"arguments": arguments}).alternate({OURS: run}, 1)
 
 
-def crowd(options: Namespace, *, has_faults: bool = False, has_room: bool = True) -> None:
+def crowd(options: Namespace, *, has_faults: bool = False, has_room: bool = True, has_script: bool = False) -> None:
     minute_s = options.seconds or MINUTE_S
-    words = [f"--buyers={math.ceil(options.buyers * minute_s / MINUTE_S)}"]
+    buyers = math.ceil(options.buyers * minute_s / MINUTE_S)
+    words = [f"--buyers={buyers}"]
+    if has_script:
+        words += [f"--script-guests={SCRIPT_GUESTS}", f"--one-address={math.ceil(buyers * ONE_ADDRESS_PERCENT / 100)}"]
     words += [f"--connect-within={minute_s}s", f"--buying-time={minute_s}s"]
     words += [] if has_room else ["--room-rate=0"]
     words += [f"--kill-busiest-after={1500 * minute_s}ms"] if has_faults else []
@@ -172,17 +182,19 @@ def crowd(options: Namespace, *, has_faults: bool = False, has_room: bool = True
     record_crowd(options, " ".join(words), minute_s if has_faults else 0)
 
 
-def arrivals(options: Namespace) -> None:
-    seconds = options.seconds or MINUTE_S
-    arguments = f"--buyers={ARRIVALS_PER_S * seconds} --connect-within={seconds}s --give-up-after={seconds}s"
-    record_crowd(options, f"{arguments} --room-rate=1 --buying-time=1s --leave=0")
+def arrivals(within_s: int, options: Namespace) -> None:
+    seconds = options.seconds or within_s
+    draw_s = seconds + ARRIVALS_MARGIN_S
+    arguments = f"--buyers={math.ceil(options.buyers * seconds / within_s)} --connect-within={seconds}s"
+    arguments += f" --draw-after={draw_s}s --give-up-after={draw_s + POSITIONS_S}s"
+    record_crowd(options, f"{arguments} --room-rate=1 --buying-time=1s --leave=0", arrivals_s=draw_s)
 
 
 def purchase(options: Namespace) -> None:
     minute_s = options.seconds or MINUTE_S
     arguments = f"--buyers={PURCHASES_PER_S * 2 * minute_s} --connect-within={2 * minute_s}s --buying-time={minute_s}s"
     arguments += f" --give-up-after={5 * minute_s}s --baskets=0 --declines=0 --leave=0"
-    visits = {RELEASED: "benches/visits/d99df7a.txt"} if os.environ.get(RELEASED) else {}
+    visits = {RELEASED: "benches/visits/0fade53.txt"} if os.environ.get(RELEASED) else {}
     visits[OURS] = "benches/visits/pages.txt"
     sides: dict[str, Callable[[], Any]] = {
         side: partial(run_crowd, os.environ[side], VENUE, f"{arguments} --visit={visits[side]}") for side in visits
@@ -292,8 +304,10 @@ PARTS = {
     "crowd": Part("--buyers arrive within a minute, and buy an arena", crowd),
     "crowd-faults": Part("with a killed leader and a provider outage", partial(crowd, has_faults=True)),
     "crowd-no-room": Part("the same without a room", partial(crowd, has_faults=True, has_room=False)),
-    "purchase": Part("the cost of a whole purchase; beside d99df7a if $RELEASED is set", purchase),
-    "arrivals": Part("the cost of joining a waiting room", arrivals),
+    "crowd-script": Part("with a scalper's script, and buyers at one address", partial(crowd, has_script=True)),
+    "purchase": Part("the cost of a whole purchase; beside 1.0.0 if $RELEASED is set", purchase),
+    "arrivals": Part("--buyers join within 40 s before the draw", partial(arrivals, 40), ("NGINX_BIN",)),
+    "arrivals-fast": Part("the same within 20 s", partial(arrivals, 20), ("NGINX_BIN",)),
     "overload": Part("three times the capacity of capped nodes, directly and through nginx", overload, ("NGINX_BIN",)),
     "seat-maps": Part("the traffic and age of 5,000 seat maps", seat_maps),
     "saturated": Part("holds and bids beside bare Redis", saturated, ("REDIS",)),

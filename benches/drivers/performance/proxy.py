@@ -7,7 +7,7 @@ import resource
 import socket
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -19,20 +19,20 @@ from .deployment import POLL_INTERVAL_S, Deployment, deployed
 GUIDE = Path("docs/operating/machines.md")
 LOOPBACK = "127.0.0.1"
 TRUSTED_PROXIES = "SPACEGRID_GATEWAY__IDENTITY__TRUSTED_PROXIES"
+# The defaults are in system folders.
+TEMPORARY_FOLDERS = "".join(f"{it}_temp_path {it};" for it in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
 
 
 def configuration(grid: Deployment, port: int) -> str:
     """The guide's file, with only this machine's paths, addresses and file limit put into it."""
     text = GUIDE.read_text().split("```nginx file: nginx.conf\n")[1].split("```")[0]
     servers = "".join(f"server {url.removeprefix('http://')};" for url in grid.plain_urls)
-    # The defaults are in system folders.
-    folders = "".join(f"{name}_temp_path {name};" for name in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     for old, new in (
         ("worker_rlimit_nofile 65536", f"worker_rlimit_nofile {resource.getrlimit(resource.RLIMIT_NOFILE)[1]}"),
         ("listen 443", f"listen {LOOPBACK}:{port}"),
         ("/etc/ssl/tickets.example", f"{grid.data.parent}/gateway"),
         ("server 127.0.0.1:7760; server 127.0.0.1:7761;", servers),
-        ("\nhttp {", f"\nhttp {{ access_log off; {folders}"),
+        ("\nhttp {", f"\nhttp {{ access_log off; {TEMPORARY_FOLDERS}"),
     ):
         if old not in text:
             raise SystemExit(f"{GUIDE} no longer has `{old.strip()}`: update {__file__}")
@@ -46,7 +46,7 @@ def is_listening(port: int) -> bool:
 
 
 @contextmanager
-def nginx(grid: Deployment) -> Iterator[str]:
+def nginx(grid: Deployment, configure: Callable[[Deployment, int], str] = configuration) -> Iterator[str]:
     """Yields the proxy's URL."""
     folder = grid.data.parent
     with socket.socket() as reserved:
@@ -54,7 +54,7 @@ def nginx(grid: Deployment) -> Iterator[str]:
         reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         reserved.bind((LOOPBACK, 0))
         port = reserved.getsockname()[1]
-        (folder / "nginx.conf").write_text(configuration(grid, port))
+        (folder / "nginx.conf").write_text(configure(grid, port))
         command = [os.environ["NGINX_BIN"], "-p", str(folder), "-c", "nginx.conf", "-e", "stderr"]
         with ended(subprocess.Popen([*command, "-g", "daemon off; pid nginx.pid;"], text=True)) as process:
             deadline = time.monotonic() + START_TIMEOUT_S

@@ -24,6 +24,8 @@ VENUE = {
 }
 # The seats of a buyer who leaves would return only after minutes.
 CROWD = f"--buyers={BUYERS} --connect-within=100ms --buying-time=200ms --baskets=100 --declines=100 --leave=0"
+# Two buyers share an address, so one of them must confirm an email address.
+CROWD += " --guests-per-address=1 --one-address=2"
 SEAT_MAPS = "sales --compact --seat-map-age --watchers=2 --seats=200 --connections=2 --rate=20 --duration=1s"
 
 
