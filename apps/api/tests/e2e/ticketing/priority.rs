@@ -67,6 +67,10 @@ async fn a_pass_gives_priority_until_it_is_used_up() {
         .await;
     let pass = anna.expect_type("admitted").await["data"]["pass"].take();
     assert!(has_priority(&grid, user));
+    shared(&grid).end_priority(UserId(user), event.parse().expect("a UUID"));
+    let find = format!("/v1/events/{event}/place/find");
+    grid.post(&find, user, json!({})).await;
+    assert!(has_priority(&grid, user), "a pass over HTTP");
 
     let hold = json!({"type": "hold_seats", "event_id": event, "quantity": 1, "pass": pass});
     let held = anna.data(hold.clone()).await;

@@ -238,8 +238,13 @@ async fn change(
 async fn join(context: CallContext<'_>, id: Uuid, (): ()) -> Result<QueueView, Failure> {
     let (event_id, user) = (EventId(id), context.by.user());
     let place = places::claim(context, event_id, Claim::Join).await?;
-    let signer = &context.shared.core().signer;
-    Ok(views::queue(signer, event_id, user, &place, None))
+    Ok(views::queue(
+        context.shared,
+        event_id,
+        Some(user),
+        &place,
+        None,
+    ))
 }
 
 async fn leave(context: CallContext<'_>, id: Uuid, (): ()) -> Result<Empty, Failure> {

@@ -142,10 +142,9 @@ fn found(
     own: bool,
 ) -> FoundPlace {
     let signer = &context.shared.core().signer;
-    let mut view = views::queue(signer, event_id, context.by.user(), place, room);
-    view.pass = view.pass.filter(|_| own);
+    let holder = own.then(|| context.by.user());
     FoundPlace {
-        place: view,
+        place: views::queue(context.shared, event_id, holder, place, room),
         own,
         credential: credential::issue(signer, event_id, (place.number, place.pseudonym)),
     }

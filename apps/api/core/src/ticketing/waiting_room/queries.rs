@@ -70,8 +70,7 @@ async fn place(
     let (room, mut places) = places.ok_or_else(no_room)?;
     let place = places.pop().flatten();
     let place = place.ok_or_else(|| Failure::not_found("you are not in this waiting room"))?;
-    let signer = &context.shared.core().signer;
-    let view = views::queue(signer, event_id, user, &place, Some(&room));
+    let view = views::queue(context.shared, event_id, Some(user), &place, Some(&room));
     Ok(Positioned(view, read_position))
 }
 
