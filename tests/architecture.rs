@@ -284,6 +284,7 @@ fn no_domain_knows_the_list_of_them() {
         "domains",
         "unit",
         "unit/admission",
+        "unit/buyers",
         "unit/feed_key",
         "unit/kind",
         "unit/messages",

@@ -289,7 +289,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count gateway_slow_disconnects_total [] "clients disconnected for reading too slowly"
             Counter Count gateway_feed_changes_total [] "change events that the gateway received from the partitions"
             Counter Count gateway_cache_hits_total [] "queries with `read=stale` that the gateway answered from its cache"
-            Counter Count gateway_captchas_total [some outcome: passed failed unverified] +apps "CAPTCHA responses of new guests; `unverified` while the provider gives no verdict"
+            Counter Count gateway_captchas_total [outcome: passed failed unverified] +apps "CAPTCHA responses of new guests; `unverified` while the provider gives no verdict"
             Counter Count gateway_direct_reads_total [] "`space_read` messages that took the short path to a leader on the same node; none do while tracing is on"
             Counter Count grid_spans_total [outcome: exported dropped] "spans of traced requests, by whether the collector accepted them"
             Counter Count gateway_deliveries_total [] "events delivered, counted per subscriber"
