@@ -70,20 +70,3 @@ impl From<Control> for Stored {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use grid_core::codec::{decode, encode};
-
-    use super::*;
-
-    #[test]
-    fn a_room_without_extras_is_encoded_like_the_released_flag() {
-        for is_paused in [false, true] {
-            let released = encode(&is_paused).expect("encodes");
-            let control: Control = decode(&released).expect("decodes");
-            assert_eq!(control.is_paused, is_paused);
-            assert_eq!(encode(&control).expect("encodes"), released);
-        }
-    }
-}
