@@ -39,7 +39,7 @@ def serving(server: BaseServer) -> Iterator[None]:
 
 
 def importable(venue: str, directory: Path) -> str:
-    """Release 1.0.0 does not know the sample's share of guests. The generator sets that in its own copy of the event."""
+    """Release 1.0.0 does not know the sample's share of guests. The generator sets it in its own copy of the event."""
     fields = json.loads(Path(venue).read_text())
     fields.pop("guests_per_address", None)
     (directory / "venue.json").write_text(json.dumps(fields))
