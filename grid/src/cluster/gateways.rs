@@ -222,7 +222,9 @@ mod tests {
             .collect();
         assert_eq!(
             allowed,
-            [10, 11, 30, 31, 35, 36, 50, 51, 52, 53, 54, 55, 56, 57, 60],
+            [
+                10, 11, 30, 31, 35, 36, 38, 50, 51, 52, 53, 54, 55, 56, 57, 60
+            ],
             "commands, queries, routes, reports, logouts, deposits, spool files, keys, inquiries, load, reservations, monitoring"
         );
         let followed: Vec<u8> = (0..=u8::MAX)
