@@ -30,7 +30,7 @@ export async function askForLogin(login) {
     // The `close` event can come after the new connection has opened, and the visitor's action must be pending by then.
     onLoggedIn = () => resolve(true);
     // A CAPTCHA closes the dialog and opens it again.
-    dialog.onclose = () => dialog.open || resolve(false);
+    dialog.addEventListener("close", () => dialog.open || resolve(false));
     dialog.showModal();
   });
 }
