@@ -53,6 +53,10 @@ async fn act_as_users(grid: &Grid) -> Vec<String> {
             "/v1/orders/refund",
             json!({"event_id": event, "order_id": unknown, "money": euro}),
         ),
+        (
+            "/v1/shows/remove-origin",
+            json!({"event_id": event, "origin_id": unknown}),
+        ),
     ] {
         let (status, reply) = grid.call(0, Method::POST, path, buyer, body).await;
         assert!(status >= 400, "{path}: {reply}");
@@ -79,6 +83,7 @@ async fn act_as_users(grid: &Grid) -> Vec<String> {
         format!("{buyer} cancel_sale {unknown} %"),
         format!("{buyer} return_tickets {event}/{unknown} %"),
         format!("{buyer} refund_order {event}/{unknown} %"),
+        format!("{buyer} remove_origin {event}/{unknown} forbidden"),
         format!("{buyer} forget_person {buyer} ok"),
         format!("{host} cancel_auction {auction} ok"),
         format!("{host} refund_request {event}/{unknown} %"),

@@ -1,4 +1,4 @@
-//! Taking and finding a place: the caller's own, or the one of a [credential](super::credential).
+//! Taking and finding a place: the caller's own, or the one of a [credential].
 
 use app_rules::ticketing::origin::{Origin, Wanted};
 use app_rules::ticketing::waiting_room::{
