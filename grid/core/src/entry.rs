@@ -126,6 +126,7 @@ impl<'a> Entry<'a> {
     pub fn stamp(bytes: &[u8]) -> Result<Timestamp, CodecError> {
         let (_, bytes) = Directives::split(bytes)?;
         let (_, bytes) = Restore::split(bytes)?;
+        let (_, bytes) = crate::outage::split(bytes)?;
         let ((format, _level, now), _): ((u16, u16, Timestamp), _) = codec::decode_prefix(bytes)?;
         check_format(format)?;
         Ok(now)
@@ -138,6 +139,7 @@ impl<'a> Entry<'a> {
     pub fn decode(bytes: &'a [u8]) -> Result<Self, CodecError> {
         let (_, bytes) = Directives::split(bytes)?;
         let (_, bytes) = Restore::split(bytes)?;
+        let (_, bytes) = crate::outage::split(bytes)?;
         let (mut entry, rest): (Self, _) = codec::decode_borrowed_prefix(bytes)?;
         check_format(entry.format)?;
         if entry.format == ENTRY_FORMAT_DELIVERIES {

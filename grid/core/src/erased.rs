@@ -54,6 +54,11 @@ pub trait SpaceKind: fmt::Debug + Send + Sync + 'static {
         u16::MAX
     }
 
+    /// See [`Space::OUTAGES_SINCE`].
+    fn outages_since(&self) -> u16 {
+        u16::MAX
+    }
+
     /// The [name](Space::name_of) and the entity of an encoded command.
     fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {
         let _ = body;
@@ -149,6 +154,10 @@ impl<S: Space> SpaceKind for KindOf<S> {
 
     fn memory_guard_since(&self) -> u16 {
         S::MEMORY_GUARD_SINCE
+    }
+
+    fn outages_since(&self) -> u16 {
+        S::OUTAGES_SINCE
     }
 
     fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {

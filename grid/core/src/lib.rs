@@ -29,6 +29,7 @@ pub mod erased;
 pub mod idempotency;
 pub mod key;
 mod large_replies;
+pub mod outage;
 mod packed_bytes;
 mod packed_times;
 pub mod partition;

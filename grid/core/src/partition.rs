@@ -157,6 +157,7 @@ impl<S: Space> PartitionState<S> {
         let unreadable = |source| ApplyError::Unreadable { index, source };
         let (directives, bytes) = Directives::split(bytes).map_err(unreadable)?;
         let (logged_restore, bytes) = Restore::split(bytes).map_err(unreadable)?;
+        let (outage_ends_at, bytes) = crate::outage::split(bytes).map_err(unreadable)?;
         if let Some(restore) = logged_restore {
             self.post.outbox.mark_restored(restore, true);
         }
@@ -200,7 +201,8 @@ impl<S: Space> PartitionState<S> {
                 &mut changes,
             )
             .with_memory_full(directives.is_memory_full)
-            .with_restore(restore),
+            .with_restore(restore)
+            .with_outage(outage_ends_at),
             skips: &directives.skips,
             messages_delivered: 0,
             has_budgets,

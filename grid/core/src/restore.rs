@@ -13,6 +13,8 @@ use crate::time::Timestamp;
 const MARKER: u8 = 0x7f;
 /// The first half of a staging copy's ID. It has UUID version 8, which no random ID has.
 const STAGING_PREFIX: u128 = 0x57a6_1260_0000_8000;
+/// The bits of a grid's ID that a restore keeps. They are in the middle, because outputs abbreviate an ID to its first or last digits.
+const LINEAGE_BITS: u128 = (u64::MAX as u128) << 32;
 
 /// The latest restore in a grid's history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,6 +66,18 @@ impl Restore {
         let (restore, entry): (Self, _) = codec::decode_prefix(rest)?;
         Ok((Some(restore), entry))
     }
+}
+
+/// Turns a random ID into that of a grid that is restored from `from_grid`, and so has its [`lineage`].
+#[must_use]
+pub fn successor_id(random: Uuid, from_grid: Uuid) -> Uuid {
+    Uuid::from_u128((random.as_u128() & !LINEAGE_BITS) | lineage(from_grid.as_u128()))
+}
+
+/// The bits that a grid's ID shares with the IDs of the grids that it was restored from. Clients recognise a restored grid by them.
+#[must_use]
+pub const fn lineage(grid_id: u128) -> u128 {
+    grid_id & LINEAGE_BITS
 }
 
 /// Turns a random ID into that of a staging copy. Even a node with an empty disk then knows what it joins before it starts.

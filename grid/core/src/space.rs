@@ -39,6 +39,9 @@ pub trait Space: Default + Send + Sync + 'static {
     /// The feature level from which the grid tells this space that [memory is full](ApplyContext::is_memory_full).
     const MEMORY_GUARD_SINCE: u16 = u16::MAX;
 
+    /// The feature level from which the grid tells this space of [outages](ApplyContext::outage_ends_at).
+    const OUTAGES_SINCE: u16 = u16::MAX;
+
     /// A client's write request. It is stored in the log.
     type Command: Serialize + DeserializeOwned + Debug + Send + Sync + 'static;
     /// The result of a command, which may be a rejection. It is stored in the idempotency records.
@@ -371,6 +374,7 @@ pub struct ApplyContext<'a, C> {
     drawn: u64,
     is_memory_full: bool,
     restore: Option<Restore>,
+    outage_ends_at: Option<Timestamp>,
     /// The work that was reported with [`Self::spend`].
     pub(crate) steps: u64,
     pub(crate) changes: &'a mut Vec<C>,
@@ -397,6 +401,7 @@ impl<'a, C> ApplyContext<'a, C> {
             drawn: 0,
             is_memory_full: false,
             restore: None,
+            outage_ends_at: None,
             steps: 0,
             changes,
             sending: PendingSends::default(),
@@ -415,6 +420,19 @@ impl<'a, C> ApplyContext<'a, C> {
     #[must_use]
     pub fn restore(&self) -> Option<Restore> {
         self.restore
+    }
+
+    /// Sets [`Self::outage_ends_at`].
+    #[must_use]
+    pub fn with_outage(mut self, ends_at: Option<Timestamp>) -> Self {
+        self.outage_ends_at = ends_at;
+        self
+    }
+
+    /// If the entry's deadlines fell due while clients could not reach the partition: a later time, by which they will be back.
+    #[must_use]
+    pub fn outage_ends_at(&self) -> Option<Timestamp> {
+        self.outage_ends_at.filter(|at| *at > self.now)
     }
 
     /// Sets [`Self::is_memory_full`].
