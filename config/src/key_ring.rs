@@ -56,7 +56,7 @@ impl FromStr for KeyRing {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let mut keys: Vec<(Key, KeyState)> = Vec::new();
-        for (number, line) in (1_usize..).zip(text.lines()) {
+        for (number, line) in (1_usize..).zip(text.trim_start_matches('\u{feff}').lines()) {
             if line.trim().is_empty() {
                 continue;
             }
@@ -132,6 +132,15 @@ impl KeyRing {
         }
     }
 
+    /// Withdraws the accepted keys that `is_withdrawn` selects, except for their tickets. The signing key stays.
+    pub fn withdraw(&mut self, is_withdrawn: impl Fn(&[u8; 32]) -> bool) {
+        for (key, state) in &mut self.keys {
+            if *state == KeyState::Accepted && is_withdrawn(key) {
+                *state = KeyState::TicketsOnly;
+            }
+        }
+    }
+
     fn at_least(&self, least: KeyState) -> impl Iterator<Item = &Key> {
         let keys = self.keys.iter().filter(move |(_, state)| *state >= least);
         keys.map(|(key, _)| key)
@@ -145,7 +154,8 @@ mod tests {
     #[test]
     fn a_ring_has_one_signing_key_and_no_error_quotes_a_key() {
         let [a, b, c, d] = ["01", "02", "03", "04"].map(|byte| byte.repeat(32));
-        let text = format!("{a} withdrawn\r\n{b} withdrawn accept-tickets\n\n {c}\n{d} accepted");
+        let text =
+            format!("\u{feff}{a} withdrawn\r\n{b} withdrawn accept-tickets\n\n {c}\n{d} accepted");
         let ring: KeyRing = text.parse().unwrap();
         assert_eq!((ring.first()[0], ring.signing()[0]), (1, 3));
         assert!(ring.accepted().map(|key| key[0]).eq([3_u8, 4]));

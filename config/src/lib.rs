@@ -47,7 +47,7 @@ pub use passes::{ApplePassSettings, GooglePassSettings, PassSettings};
 pub use payments::{PaymentSettings, ReceiptSettings, StripeSettings, YooKassaSettings};
 pub use pump::PumpSettings;
 pub use quotas::{QuotaLimits, QuotaSettings};
-pub use reloading::{Reloading, read_trimmed};
+pub use reloading::{Reloading, failed_reloads, read_trimmed};
 pub use secret::SharedSecret;
 pub use services::ServiceSettings;
 pub use settings::{

@@ -1,11 +1,10 @@
 //! Credentials that follow their files while a process runs.
 //!
-//! The files are compared at each use. So no background job is needed, and an operator can revoke the old credential without
-//! waiting for an interval.
+//! The files are compared at each use, so an operator can revoke the old credential without waiting for an interval.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 /// The content of each file; `None` if it is unreadable.
 type Contents = Vec<Option<Vec<u8>>>;
@@ -16,7 +15,79 @@ pub struct Reloading<T>(Arc<Source<T>>);
 struct Source<T> {
     files: Vec<PathBuf>,
     load: Box<dyn Fn() -> Result<T, String> + Send + Sync>,
-    last: Mutex<(Contents, Arc<T>)>,
+    last: Mutex<Loaded<T>>,
+}
+
+struct Loaded<T> {
+    contents: Contents,
+    value: Arc<T>,
+    /// Why `contents` are unusable, so that `value` is of earlier ones.
+    error: Option<String>,
+}
+
+trait Reload: Send + Sync {
+    fn failure(self: Arc<Self>) -> Option<String>;
+}
+
+impl<T: Send + Sync + 'static> Reload for Source<T> {
+    fn failure(self: Arc<Self>) -> Option<String> {
+        let error = self.reload().error.clone()?;
+        let files: Vec<_> = self
+            .files
+            .iter()
+            .map(|file| file.to_string_lossy())
+            .collect();
+        match files.iter().any(|file| error.contains(&**file)) {
+            true => Some(error),
+            false => Some(format!("{}: {error}", files.join(" and "))),
+        }
+    }
+}
+
+static SOURCES: Mutex<Vec<Weak<dyn Reload>>> = Mutex::new(Vec::new());
+
+/// Checks the files of every [`Reloading`] in the process, and describes those that are unusable.
+#[must_use]
+pub fn failed_reloads() -> Vec<String> {
+    let sources = SOURCES
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .clone();
+    let failures = sources
+        .iter()
+        .filter_map(|source| source.upgrade()?.failure());
+    let mut failures: Vec<String> = failures.collect();
+    failures.sort_unstable();
+    failures.dedup();
+    failures
+}
+
+impl<T> Source<T> {
+    fn reload(&self) -> MutexGuard<'_, Loaded<T>> {
+        let Self { files, load, last } = self;
+        let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = contents(files);
+        if found == last.contents {
+            return last;
+        }
+        let mut readable = found.iter().flatten();
+        let loaded = match readable.any(|bytes| bytes.trim_ascii().is_empty()) {
+            true => Err("a file is empty".to_owned()),
+            false => load(),
+        };
+        last.contents = found;
+        match loaded {
+            Ok(value) => {
+                (last.value, last.error) = (Arc::new(value), None);
+                tracing::info!(?files, "credentials were reloaded");
+            }
+            Err(error) => {
+                tracing::error!(?files, %error, "the previous credentials stay in use: correct the files");
+                last.error = Some(error);
+            }
+        }
+        last
+    }
 }
 
 impl<T> Clone for Reloading<T> {
@@ -35,8 +106,8 @@ fn contents(files: &[PathBuf]) -> Contents {
     files.iter().map(|file| std::fs::read(file).ok()).collect()
 }
 
-impl<T: 'static> Reloading<T> {
-    /// `load` reads `files`. Its errors are logged, so they must not quote a secret.
+impl<T: Send + Sync + 'static> Reloading<T> {
+    /// `load` reads `files`. Its errors are shown to operators, so they must not quote a secret.
     ///
     /// # Errors
     /// If the first load fails.
@@ -47,37 +118,22 @@ impl<T: 'static> Reloading<T> {
         // A pipe can be read only once.
         files.retain(|file| file.is_file());
         // The contents come first, so that a change during the load is noticed at the next use.
-        let last = Mutex::new((contents(&files), Arc::new(load()?)));
+        let last = Mutex::new(Loaded {
+            contents: contents(&files),
+            value: Arc::new(load()?),
+            error: None,
+        });
         let load = Box::new(move || load().map_err(|error| error.to_string()));
-        Ok(Self(Arc::new(Source { files, load, last })))
+        let source = Arc::new(Source { files, load, last });
+        let mut sources = SOURCES.lock().unwrap_or_else(PoisonError::into_inner);
+        sources.retain(|other| other.strong_count() > 0);
+        sources.push(Arc::<Source<T>>::downgrade(&source));
+        Ok(Self(source))
     }
 
     /// The current value. While the files are unusable, such as halfway through their replacement, this is the last good one.
     pub fn get(&self) -> Arc<T> {
-        let Source { files, load, last } = &*self.0;
-        let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
-        let found = contents(files);
-        if found != last.0 {
-            let has_empty_file = found
-                .iter()
-                .flatten()
-                .any(|bytes| bytes.trim_ascii().is_empty());
-            last.0 = found;
-            let loaded = match has_empty_file {
-                true => Err("a file is empty".to_owned()),
-                false => load(),
-            };
-            match loaded {
-                Ok(value) => {
-                    last.1 = Arc::new(value);
-                    tracing::info!(?files, "credentials were reloaded");
-                }
-                Err(error) => {
-                    tracing::error!(?files, %error, "the previous credentials stay in use: correct the files")
-                }
-            }
-        }
-        Arc::clone(&last.1)
+        Arc::clone(&self.0.reload().value)
     }
 }
 
@@ -137,8 +193,11 @@ mod tests {
         assert_eq!(*secret.get(), "one");
         std::fs::remove_file(&path).unwrap();
         assert_eq!(*secret.get(), "one");
+        let is_reported = || failed_reloads().concat().contains(path.to_str().unwrap());
+        assert!(is_reported());
         for (text, expected) in [("", "one"), ("two", "two"), ("\u{feff}six\r\n", "six")] {
             std::fs::write(&path, text).unwrap();
+            assert_eq!(is_reported(), text.is_empty());
             assert_eq!(*secret.get(), expected);
         }
         assert_eq!(*Reloading::secret(&path).unwrap().get(), "six");

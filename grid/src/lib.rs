@@ -41,6 +41,7 @@ mod replica;
 mod service;
 mod snapshot;
 mod storage;
+pub mod time;
 pub mod trace;
 mod transport;
 mod wal;
@@ -60,7 +61,8 @@ pub use cluster::operators::list::{OperatorChange, OperatorRecord, Operators};
 pub use cluster::{
     ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOperation, KeyVerdict, META, MemberAction,
     MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState,
-    PeerReadiness, Rejection, Revocation, Revocations, SpoolError, StoreSpoolFile, ZoneRisk,
+    PeerReadiness, Rejection, Retirement, Revocation, Revocations, Safeguards, ServiceStage,
+    SpoolError, StoreSpoolFile, ZoneRisk,
 };
 #[expect(deprecated, reason = "released paths")]
 pub use deprecated::OpenErrands;

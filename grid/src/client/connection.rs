@@ -31,13 +31,13 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::client::jobs::{JOB_REPORTS, report_problems};
-use crate::client::{Router, RoutingClient, SpaceClient, route_finder};
+use crate::client::{Router, RoutingClient, SpaceClient, gateway_clock, route_finder};
 use crate::cluster::elastic::reporter;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::{ClusterMap, Heartbeat, HeartbeatReply, SERVICE_HEARTBEAT, peer_specs};
 use crate::error::{StartError, await_reason};
 use crate::jobs::{Job, JobSpec};
-use crate::platform::{self, monotonic_now, random};
+use crate::platform::{self, boot_clock_now, monotonic_now, random};
 use crate::transport::{
     ANY_GRID, Handler, PeerTable, RejectionReason, Replier, Role, Security, StreamReceiver,
     StreamSender, Transport, TransportOptions, VisitError,
@@ -197,8 +197,11 @@ impl Connection {
             what: "random bytes",
             source: std::io::Error::other(error.to_string()),
         })? | OUTSIDE;
-        let Contact { briefing, has_apps } =
-            first_briefing(&options, number, monotonic_now() + timeout).await?;
+        let Contact {
+            briefing,
+            has_apps,
+            time,
+        } = first_briefing(&options, number, monotonic_now() + timeout).await?;
         let Some(map) = briefing.news.map.clone() else {
             return Err(ConnectError::Unreachable(
                 "the node sent no cluster map".to_owned(),
@@ -230,7 +233,9 @@ impl Connection {
             failed,
             dialled_epoch: map.epoch,
             reached: monotonic_now(),
+            clock_job: grid_view.jobs.register(&gateway_clock::JOB),
         };
+        gateway_clock::follow(vec![time], &refresher.clock_job);
         refresher.take(briefing);
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
         let (jobs, router) = (
@@ -345,6 +350,7 @@ fn dial(
 struct Contact {
     briefing: HeartbeatReply,
     has_apps: bool,
+    time: gateway_clock::Reading,
 }
 
 /// Tries the seed addresses in turn until a node returns a cluster map.
@@ -400,6 +406,7 @@ async fn visit(transport: &Transport, address: &str) -> Result<Option<Contact>, 
     };
     let report = codec::encode(&Heartbeat::default())
         .map_err(|_| unreachable("the request cannot be encoded"))?;
+    let sent_at = boot_clock_now();
     let (reply, fingerprint) = transport
         .visit_with_settings(address, SERVICE_HEARTBEAT, report.into(), ANSWER_WAIT)
         .await?;
@@ -407,10 +414,15 @@ async fn visit(transport: &Transport, address: &str) -> Result<Option<Contact>, 
         .map_err(|_| unreachable("this build cannot decode the node's response"))?;
     let has_apps = ClusterSettings::has_apps(&fingerprint);
     let is_founded = briefing.news.map.is_some();
-    Ok(is_founded.then_some(Contact { briefing, has_apps }))
+    let time = (briefing.news.clock, sent_at, boot_clock_now());
+    Ok(is_founded.then_some(Contact {
+        briefing,
+        has_apps,
+        time,
+    }))
 }
 
-/// The background task that keeps the cluster map, policy, leaders, revocations and gateways up to date.
+/// The background task that keeps the time, cluster map, policy, leaders, revocations and gateways up to date.
 struct Refresher {
     kind: &'static dyn SpaceKind,
     grid_view: Arc<GridView>,
@@ -422,6 +434,7 @@ struct Refresher {
     dialled_epoch: u64,
     /// The time of the last response from any node.
     reached: Instant,
+    clock_job: Job,
 }
 
 impl Refresher {
@@ -461,14 +474,22 @@ impl Refresher {
             revocations: self.grid_view.revocations.borrow().serial(),
         };
         let grid_view = Arc::clone(&self.grid_view);
-        let call = |node| grid_view.call(node, SERVICE_HEARTBEAT, &report, ANSWER_WAIT);
+        let call = async |node| {
+            let sent_at = boot_clock_now();
+            let briefing: HeartbeatReply = grid_view
+                .call(node, SERVICE_HEARTBEAT, &report, ANSWER_WAIT)
+                .await?;
+            Some(((briefing.news.clock, sent_at, boot_clock_now()), briefing))
+        };
         let pending = grid_view.reachable().into_iter().map(call);
         let load = reporter::report_of(&grid_view);
-        let (answers, ()): (Vec<Option<HeartbeatReply>>, ()) = tokio::join!(
+        let (answers, ()) = tokio::join!(
             futures_util::future::join_all(pending),
             reporter::send(&grid_view, &load)
         );
-        for briefing in answers.into_iter().flatten() {
+        let (times, briefings): (Vec<_>, Vec<_>) = answers.into_iter().flatten().unzip();
+        gateway_clock::follow(times, &self.clock_job);
+        for briefing in briefings {
             self.take(briefing);
         }
         if platform::since(self.reached) > LOST_AFTER {

@@ -11,6 +11,8 @@ mod commands;
 pub(crate) mod connection;
 pub(crate) mod doubt;
 mod each;
+mod follower_reads;
+mod gateway_clock;
 mod gathering;
 mod inquiries;
 mod jobs;
@@ -66,6 +68,7 @@ pub struct Router {
     /// The local node, if this process is a node.
     components: Option<Arc<Components>>,
     gathering: Arc<gathering::Gathering>,
+    exchanges: Arc<follower_reads::Exchanges>,
     fails_fast: bool,
 }
 
@@ -183,6 +186,7 @@ impl NodeClient {
                 grid_view: Arc::clone(&components.grid_view),
                 components: Some(Arc::clone(&components)),
                 gathering: Arc::default(),
+                exchanges: Arc::default(),
                 fails_fast: false,
             },
             components,
@@ -225,6 +229,7 @@ impl Router {
             grid_view,
             components: None,
             gathering: Arc::default(),
+            exchanges: Arc::default(),
             fails_fast: false,
         }
     }

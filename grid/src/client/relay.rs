@@ -122,8 +122,19 @@ impl NodeClient {
         update: JobUpdate,
         deadline: Instant,
     ) -> Result<(), GridError> {
-        self.deliver(partition, Delivery::Errand(update), deadline)
-            .await
+        let delivery = (Delivery::Errand(update), Urgency::Immediate);
+        self.deliver(partition, delivery, deadline).await
+    }
+
+    /// Like [`Self::update_job`], but in a busy partition the result waits up to 50 ms for the next log entry.
+    pub async fn update_job_piggybacked(
+        &self,
+        partition: PartitionId,
+        update: JobUpdate,
+        deadline: Instant,
+    ) -> Result<(), GridError> {
+        let delivery = (Delivery::Errand(update), Urgency::Gathered);
+        self.deliver(partition, delivery, deadline).await
     }
 
     /// Like [`Self::update_job`], for a result that no caller waits for. It joins the partition's next entry, or gets one within
@@ -150,19 +161,19 @@ impl NodeClient {
         deadline: Instant,
     ) -> Result<(), GridError> {
         let layout = self.layout();
-        self.deliver(partition, Delivery::Settle { with, layout }, deadline)
-            .await
+        let delivery = (Delivery::Settle { with, layout }, Urgency::Immediate);
+        self.deliver(partition, delivery, deadline).await
     }
 
     async fn deliver(
         &self,
         partition: PartitionId,
-        delivery: Delivery,
+        (delivery, urgency): (Delivery, Urgency),
         deadline: Instant,
     ) -> Result<(), GridError> {
         let member = self.replica(partition);
         let member = member.ok_or(GridError::UnknownPartition)?;
-        let submitted = member.submit_delivery(delivery, Urgency::Immediate);
+        let submitted = member.submit_delivery(delivery, urgency);
         await_commit(submitted.map_err(|_| GridError::Unavailable)?, deadline).await
     }
 }

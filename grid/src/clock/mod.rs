@@ -1,9 +1,9 @@
-//! The grid time, which leaders stamp on their entries: the median of the nodes' wall clocks, advanced by the monotonic clock
-//! between readings.
+//! The grid time, which leaders stamp on their entries: the median of the nodes' wall clocks, advanced between readings by a
+//! clock that cannot be set and counts suspensions. The rest of the process reads it through [`crate::time`].
 //!
 //! ```text
 //!   own clock ────┐
-//!   peers' clocks ┼─► median ─► agreed time ── + monotonic time elapsed ─► a leader's timestamp
+//!   peers' clocks ┼─► median ─► agreed time ── + time elapsed ─► a leader's timestamp
 //!   agreed time ──┘   (substitutes for missing readings)
 //! ```
 //!
@@ -48,6 +48,7 @@ pub(crate) use time_sources::{is_clock_service, peer_info, serve};
 
 /// Older readings are ignored, because the clock may have been corrected since.
 const READING_AGE_MAX: Duration = Duration::from_secs(10);
+const ROUND_TRIP_MAX: Duration = Duration::from_secs(2);
 /// Caps the node count used for majorities, because more clocks do not make the time more certain.
 const CLOCKS_COUNTED: usize = 9;
 /// After this long without readings from a majority, [`CLOCKS_AFTER_TIMEOUT`] readings are enough for an initial time.
@@ -57,10 +58,12 @@ const CLOCKS_AFTER_TIMEOUT: usize = 2;
 const DATABASE_WAIT: Duration = Duration::from_secs(10);
 /// Maximum age of a database reading that is still used to report the database's clock offset.
 const DATABASE_AGE_MAX: Duration = Duration::from_secs(180);
+/// The resolution of the machine's uptime.
+const UPTIME_STEP_MS: u64 = 10;
 /// A local clock this far from the agreed time causes a warning.
-const OFFSET_WARNING_MS: u64 = 5_000;
+pub(crate) const OFFSET_WARNING_MS: u64 = 5_000;
 
-/// A wall clock value, and the monotonic instant at which it was read.
+/// A wall clock value, and the instant of `boot_clock_now` at which it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct ClockReading {
     clock_time: Timestamp,
@@ -119,9 +122,10 @@ pub(crate) struct MachineTime {
 impl MachineTime {
     pub(crate) fn now() -> Self {
         Self {
-            wall: platform::wall_now(),
+            // First, because it reads a file.
             uptime: platform::uptime(),
-            at: platform::monotonic_now(),
+            wall: platform::wall_now(),
+            at: platform::boot_clock_now(),
         }
     }
 }
@@ -186,6 +190,10 @@ impl GridClock {
         (sent_at, answered): (Instant, Instant),
         about: PeerClockInfo,
     ) {
+        // A suspension in between leaves the reading's moment unknown.
+        if answered.saturating_duration_since(sent_at) > ROUND_TRIP_MAX {
+            return;
+        }
         let reading = ClockReading::between(clock_time, sent_at, answered);
         let clock = PeerClock { reading, about };
         self.readings.lock().insert(peer, clock);
@@ -357,7 +365,7 @@ impl GridClock {
 
     /// How far the remote database's clock is ahead of the grid time. `None` without a recent reading or a grid time.
     pub(crate) fn database_ahead_ms(&self) -> Option<i64> {
-        let now = platform::monotonic_now();
+        let now = platform::boot_clock_now();
         let database = (*self.database.lock())?;
         let age = now.saturating_duration_since(database.at);
         let known = (age < DATABASE_AGE_MAX).then(|| database.now(now))?;
@@ -408,7 +416,27 @@ impl GridClock {
             return Some(platform::wall_now());
         }
         let agreed = (*self.agreed.borrow())?;
-        Some(agreed.reading.now(platform::monotonic_now()))
+        Some(agreed.reading.now(platform::boot_clock_now()))
+    }
+
+    /// Passes the grid time on to the rest of the process.
+    pub(crate) fn publish(&self) {
+        match self.now() {
+            Some(now) => crate::time::learn(now, Duration::ZERO),
+            None if self.jump().is_some() => crate::time::withdraw(),
+            None => {}
+        }
+    }
+
+    /// Gives the process the time that the mark implies, until the peers have answered.
+    pub(crate) fn publish_mark(&self) {
+        let known = self.mark().map(|mark| mark.known_time(platform::uptime()));
+        if let Some(KnownTime::FromUptime(now)) = known {
+            crate::time::estimate(
+                now - UPTIME_STEP_MS,
+                Duration::from_millis(2 * UPTIME_STEP_MS),
+            );
+        }
     }
 
     pub(crate) async fn wait_until_known(&self) {

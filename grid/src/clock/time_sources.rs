@@ -12,7 +12,7 @@ use super::{ClockJump, ClockReading, PeerClockInfo};
 use crate::client::NodeClient;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
-use crate::platform::{self, monotonic_now, remaining};
+use crate::platform::{self, boot_clock_now, remaining};
 use crate::service::wire::reply_with;
 use crate::transport::Replier;
 
@@ -66,12 +66,12 @@ pub(crate) async fn peer_info(components: &Components, peer: NodeId) -> PeerCloc
     if let Some(known) = components.resources.clock.peer_info(peer) {
         return known;
     }
-    let sent_at = monotonic_now();
+    let sent_at = boot_clock_now();
     let reply = components.call::<AboutReply>(peer, SERVICE_ABOUT, &(), ABOUT_WAIT);
     let Some(AboutReply { machine, goes_by }) = reply.await else {
         return PeerClockInfo::default();
     };
-    let reading = |clock_time| ClockReading::between(clock_time, sent_at, monotonic_now());
+    let reading = |clock_time| ClockReading::between(clock_time, sent_at, boot_clock_now());
     PeerClockInfo {
         machine,
         grid_time: goes_by.map(reading),
@@ -106,10 +106,8 @@ impl NodeClient {
     /// Records a clock reading from a machine that runs no node, such as the database server. For ten seconds, the reading
     /// counts as evidence when the node's own clock is in doubt.
     pub fn observe_clock(&self, clock_time: Timestamp, sent_at: Instant, answered: Instant) {
-        self.components
-            .resources
-            .clock
-            .observe(clock_time, sent_at, answered);
+        let (clock, suspended) = (&self.components.resources.clock, platform::time_suspended());
+        clock.observe(clock_time, sent_at + suspended, answered + suspended);
     }
 
     /// Confirms to every node that its clock is correct. Returns the time that each node accepted, or `None` for a node that

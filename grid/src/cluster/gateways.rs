@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   gateway ─ every second, to every node: its URL, map epoch and revocation serial ─► node
-//!           ◄─ a newer map, the leaders, new revocations, the other gateways ──────────┘
+//!           ◄─ the time, a newer map, the leaders, new revocations, other gateways ────┘
 //! ```
 //!
 //! [`may_request`] and [`may_follow`] are the allow-list: commands, queries, routes, change feeds, the report above, a user's own

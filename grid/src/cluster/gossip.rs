@@ -19,7 +19,7 @@ use crate::clock::{self, LogTimes, MachineTime, NodeCounts};
 use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
-use crate::platform::{self, monotonic_now, wall_now};
+use crate::platform::{self, boot_clock_now, monotonic_now, wall_now};
 use crate::transport::RejectionReason;
 
 /// Poll interval. Each round polls one peer.
@@ -36,6 +36,13 @@ pub(crate) static JOB: JobSpec = JobSpec::internal(
     "polls the other nodes for the cluster map, leaders and clocks",
 )
 .every(PERIOD);
+
+static ANNOUNCEMENT: JobSpec = JobSpec::internal(
+    "node_addresses",
+    "stores the node's changed addresses and zone in the cluster map",
+)
+.remedy("correct what the error names, and restart the node")
+.on_demand(Duration::from_secs(30));
 
 pub(crate) async fn run_gossip(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut round = 0;
@@ -83,11 +90,11 @@ async fn poll_peer(components: &Components, round: usize) {
     let Some(peer) = peers.get(round % peers.len().max(1)) else {
         return;
     };
-    let sent_at = monotonic_now();
+    let sent_at = boot_clock_now();
     let Some(update) = fetch_update(components, *peer).await else {
         return;
     };
-    let answered_at = monotonic_now();
+    let answered_at = boot_clock_now();
     let about = clock::peer_info(components, *peer).await;
     let clock = &components.resources.clock;
     clock.record(*peer, update.clock, (sent_at, answered_at), about);
@@ -119,10 +126,9 @@ fn update_grid_time(components: &Components) {
         group_peers: group_peers.len(),
     };
     let entries = || log_times(components);
-    components
-        .resources
-        .clock
-        .agree(MachineTime::now(), node_counts, is_peer, entries);
+    let clock = &components.resources.clock;
+    clock.agree(MachineTime::now(), node_counts, is_peer, entries);
+    clock.publish();
 }
 
 /// The newest entry timestamp and the earliest deadline across this node's replicas.
@@ -158,9 +164,11 @@ async fn announce(components: &Arc<Components>) {
     }
     let command = MapCommand::Join(components.info.clone());
     match execute_meta(components, &command, monotonic_now() + ANNOUNCE_WAIT).await {
-        Ok(Ok(epoch)) => tracing::info!(epoch, "this node has announced its addresses"),
-        Ok(Err(rejection)) => {
-            tracing::error!(refusal = %rejection, "the grid rejects this node's addresses")
+        Ok(decided) => {
+            components.jobs.record(&ANNOUNCEMENT, "", &decided);
+            if let Ok(epoch) = decided {
+                tracing::info!(epoch, "this node has announced its addresses");
+            }
         }
         Err(error) => tracing::debug!(%error, "this node's addresses could not be announced"),
     }

@@ -22,6 +22,7 @@ use super::map::{ClusterMap, META};
 use super::readiness_table::ReadinessTable;
 use super::revocations::{RevocationUpdate, Revocations};
 use super::routes::{Routes, forwarding_service};
+use super::service_stage::{Retirement, ServiceStage};
 use crate::health::smoothed_delay::SmoothedDelay;
 use crate::health::status::NodeStatus;
 use crate::jobs::Jobs;
@@ -35,6 +36,12 @@ use crate::transport::{Lane, PendingReply, Transport, TransportError};
 const ELASTIC_LEVEL: u16 = 22;
 /// Builds of this feature level and later let a gathered command of another process wait for an entry.
 const GATHERING_LEVEL: u16 = 35;
+/// Builds of this feature level and later check keys.
+const KEY_CHECK_LEVEL: u16 = 34;
+/// Builds of this feature level and later confirm a follower's reads.
+const FOLLOWER_READS_LEVEL: u16 = 39;
+/// Builds of this feature level and later open a log whose segments were reused without zeroing.
+const LEFTOVERS_LEVEL: u16 = 39;
 
 pub(crate) struct GridView {
     /// This node's ID. A client-only process uses an ID that no node has.
@@ -47,10 +54,11 @@ pub(crate) struct GridView {
     pub(crate) revocations: watch::Sender<Arc<Revocations>>,
     /// The local copy of the placement policy.
     pub(crate) policy: watch::Sender<Arc<Policy>>,
+    pub(crate) retirement: watch::Sender<Retirement>,
     /// [`ELASTIC_LEVEL`], or the newest level of a space that has fewer.
     pub(crate) elastic_level: u16,
-    /// The same for [`GATHERING_LEVEL`].
-    gathering_level: u16,
+    /// A space with fewer levels has each of the grid's features at its newest one.
+    newest_level: u16,
     /// The client connections of this process's gateway.
     pub(crate) connections: AtomicU64,
     /// The client requests that this process's gateway answers.
@@ -86,8 +94,9 @@ impl GridView {
             map: watch::Sender::new(None),
             revocations: watch::Sender::new(Arc::default()),
             policy: watch::Sender::new(Arc::default()),
+            retirement: watch::Sender::default(),
             elastic_level: kind.feature_level().min(ELASTIC_LEVEL),
-            gathering_level: kind.feature_level().min(GATHERING_LEVEL),
+            newest_level: kind.feature_level(),
             connections: AtomicU64::new(0),
             requests_per_s: AtomicU64::new(0),
             gateways: Gateways::default(),
@@ -121,16 +130,30 @@ impl GridView {
 
     /// Whether all nodes have the services of [`ELASTIC_LEVEL`].
     pub(crate) fn has_elastic_services(&self) -> bool {
-        let map = self.map.borrow();
-        map.as_ref()
-            .is_some_and(|map| map.rules >= self.elastic_level)
+        self.has_level(self.elastic_level)
     }
 
     /// Whether all nodes have the service of [`GATHERING_LEVEL`].
     pub(crate) fn has_gathered_commands(&self) -> bool {
+        self.has_level(GATHERING_LEVEL)
+    }
+
+    pub(super) fn has_key_checks(&self) -> bool {
+        self.has_level(KEY_CHECK_LEVEL)
+    }
+
+    pub(crate) fn has_follower_reads(&self) -> bool {
+        self.has_level(FOLLOWER_READS_LEVEL)
+    }
+
+    pub(crate) fn allows_leftovers(&self) -> bool {
+        self.has_level(LEFTOVERS_LEVEL)
+    }
+
+    fn has_level(&self, level: u16) -> bool {
         let map = self.map.borrow();
         map.as_ref()
-            .is_some_and(|map| map.rules >= self.gathering_level)
+            .is_some_and(|map| map.rules >= level.min(self.newest_level))
     }
 
     /// How suitable a node is to lead a group, according to the cached policy.
@@ -296,5 +319,42 @@ impl GridView {
         let payload = serde_json::to_vec(request).ok()?;
         let reply = self.request(peer, service, payload, wait).await;
         serde_json::from_slice(&reply.ok()?).ok()
+    }
+}
+
+impl GridView {
+    pub(super) fn learn_retirement(&self, new: Retirement) {
+        let is_changed = self.retirement.send_if_modified(|known| {
+            let is_newer = new.rank() > known.rank();
+            if is_newer {
+                *known = new;
+            }
+            is_newer
+        });
+        match new.stage {
+            _ if !is_changed => {}
+            ServiceStage::Retired => {
+                self.jobs.fence();
+                tracing::error!(successor = ?new.successor, "this grid is fenced and retired: a restored grid replaces it. Stop its nodes and gateways");
+            }
+            stage => tracing::warn!(?stage, "a handover has changed the grid's stage"),
+        }
+    }
+
+    /// For a standalone gateway, which follows the nodes.
+    pub(super) fn follow_service(&self, is_serving: bool) {
+        let known = *self.retirement.borrow();
+        if known.is_serving() != is_serving {
+            let stage = if is_serving {
+                ServiceStage::Serving
+            } else {
+                ServiceStage::Paused
+            };
+            self.learn_retirement(Retirement {
+                stage,
+                serial: known.serial + 1,
+                ..known
+            });
+        }
     }
 }

@@ -42,7 +42,7 @@ pub enum KeyVerdict {
 
 /// The replicated key IDs, by key name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Keys(BTreeMap<String, KeyId>);
+pub(crate) struct Keys(pub(super) BTreeMap<String, KeyId>);
 
 impl Keys {
     pub(super) fn is_empty(&self) -> bool {

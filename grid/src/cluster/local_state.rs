@@ -2,7 +2,8 @@
 //! flags.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -14,9 +15,12 @@ use tokio::sync::watch;
 use super::disks::Disks;
 use super::elastic::load::LoadTable;
 use super::elastic::{Assessment, ScalingSettings};
+use super::grid_view::GridView;
 use super::operators::local_copy::LocalOperators;
+use super::service_stage::{self, Retirement, ServiceStage};
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
+use crate::storage::files;
 
 #[derive(Default)]
 pub(crate) struct LocalState {
@@ -27,6 +31,7 @@ pub(crate) struct LocalState {
     /// The WAL lengths that the peers have reported.
     pub(crate) disks: Disks,
     pub(super) operators: LocalOperators,
+    pub(super) retirement: RetirementFile,
     pub(crate) reconciling: Mutex<ReconcilerStatus>,
     /// The load reports that this node has received as the meta leader.
     pub(crate) loads: Mutex<LoadTable>,
@@ -41,16 +46,17 @@ pub(crate) struct LocalState {
 }
 
 impl LocalState {
-    /// Loads the stored disk reports and operators from the node's directory.
+    /// Loads the stored disk reports, operators and retirement from the node's directory.
     pub(crate) fn new(
         directory: &Path,
-        grid_id: u128,
+        view: &GridView,
         configured_addresses: BTreeMap<NodeId, String>,
     ) -> Self {
         Self {
             configured_addresses,
             disks: Disks::open(directory.join("disks")),
-            operators: LocalOperators::open(directory.join("operators"), grid_id),
+            operators: LocalOperators::open(directory.join("operators"), view.grid_id),
+            retirement: RetirementFile::open(directory, view),
             ..Self::default()
         }
     }
@@ -70,7 +76,7 @@ impl LocalState {
 }
 
 /// Durably stores a spool file's payload in a node's directory. It may block.
-pub type StoreSpoolFile = fn(&Path, &[u8]) -> std::io::Result<()>;
+pub type StoreSpoolFile = fn(&Path, &[u8]) -> io::Result<()>;
 
 /// Takes other processes' [spool files](super::spool_files).
 #[derive(Default)]
@@ -136,5 +142,47 @@ impl ReconcilerStatus {
         if self.moving.map(|(group, _)| group) != moving {
             self.moving = moving.map(|group| (group, monotonic_now()));
         }
+    }
+}
+
+/// A node's file with its [`Retirement`].
+#[derive(Default)]
+pub(crate) struct RetirementFile {
+    path: PathBuf,
+    /// The lock is held during a write, so that an older content cannot replace a newer one.
+    stored: tokio::sync::Mutex<Retirement>,
+}
+
+impl RetirementFile {
+    /// Only a grid that was out of service has the file, so an unusable one counts as a retirement.
+    pub(crate) fn open(directory: &Path, view: &GridView) -> Self {
+        let path = directory.join(service_stage::NAME);
+        let read = files::read(&path).and_then(|json| {
+            json.map_or(Ok(Retirement::default()), |json| {
+                Ok(serde_json::from_slice(&json)?)
+            })
+        });
+        let stored = read.unwrap_or_else(|error| {
+            tracing::error!(file = %path.display(), %error, "the record of the grid's retirement is unusable");
+            Retirement { stage: ServiceStage::Retired, ..Retirement::default() }
+        });
+        view.learn_retirement(stored);
+        Self {
+            path,
+            stored: stored.into(),
+        }
+    }
+
+    /// Writes the view's retirement if the file has another, and returns it.
+    pub(super) async fn store(&self, view: &GridView) -> io::Result<Retirement> {
+        let mut stored = self.stored.lock().await;
+        let current = *view.retirement.borrow();
+        if current != *stored {
+            let (path, json) = (self.path.clone(), serde_json::to_vec_pretty(&current)?);
+            let writing = platform::blocking(move || files::replace(&path, &json));
+            writing.await.map_err(io::Error::other)??;
+            *stored = current;
+        }
+        Ok(current)
     }
 }

@@ -33,6 +33,8 @@ pub(super) const SERVICE_POLICY: u8 = 29;
 pub(super) const SERVICE_OPERATORS: u8 = 46;
 /// Stores a spool file. An empty payload only asks whether the node would. Older builds do not support it.
 pub(super) const SERVICE_SPOOL_FILE: u8 = 60;
+/// Exchanges the grid's retirement. Older builds do not support it.
+pub(super) const SERVICE_RETIREMENT: u8 = 61;
 
 /// The reply to a discovery request.
 #[derive(Debug, Serialize, Deserialize)]
@@ -59,8 +61,8 @@ pub(crate) struct GossipUpdate {
     pub(crate) map: Option<ClusterMap>,
     /// The epoch of the last map that the responder has applied.
     pub(super) adopted_epoch: u64,
-    /// The responder's wall clock.
-    pub(super) clock: Timestamp,
+    /// The responder's wall clock. A gateway gets the grid time instead, which is zero while it is unknown, except from builds up to 1.0.0.
+    pub(crate) clock: Timestamp,
     /// Group, leader and term, according to the responder's own replicas.
     pub(crate) leaders: Vec<(PartitionId, NodeId, u64)>,
 }

@@ -50,11 +50,14 @@ mod readiness_table;
 mod reconciler;
 mod rejection;
 mod replica_check;
+pub(crate) mod retirement;
 mod revocations;
 pub(crate) mod routes;
+mod safeguards;
 #[cfg(test)]
 mod scaling_tests;
 mod server;
+pub(crate) mod service_stage;
 pub(crate) mod space;
 mod spool_files;
 mod step;
@@ -73,6 +76,8 @@ pub use plan::{Move, MoveReason};
 pub use readiness::PeerReadiness;
 pub use rejection::Rejection;
 pub use revocations::{Revocation, Revocations};
+pub use safeguards::Safeguards;
+pub use service_stage::{Retirement, ServiceStage};
 pub use spool_files::SpoolError;
 pub use zones::ZoneRisk;
 

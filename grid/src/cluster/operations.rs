@@ -74,6 +74,9 @@ impl Router {
         if let Some(components) = self.node() {
             return check_key(components, (name, id, order), deadline).await;
         }
+        if !self.grid_view.has_key_checks() {
+            return Ok(KeyVerdict::Unknown);
+        }
         let mut attempt = 0;
         while !remaining(deadline).is_zero() {
             let nodes = self.grid_view.reachable();
@@ -160,8 +163,7 @@ async fn check_key(
     deadline: Instant,
 ) -> Result<KeyVerdict, GridError> {
     // During an upgrade, meta replicas on an older build may be unable to decode the command.
-    if components.resources.feature_level.load(Ordering::Relaxed) < components.kind.feature_level()
-    {
+    if !components.has_key_checks() {
         return Ok(KeyVerdict::Unknown);
     }
     let command = MapCommand::CheckKey {

@@ -25,6 +25,8 @@ use crate::service::wire::{reply_with, spawn_decoded};
 use crate::transport::Replier;
 
 pub(super) const PREFIX: &[u8] = b"readiness:";
+/// In a reply's readiness, this ID says that the grid is out of service. No process has it, so older builds ignore it.
+const OUT_OF_SERVICE: u64 = 0;
 /// How long a node tries to confirm that a partition works. Short, because a late reply counts as none.
 const CONFIRM_WAIT: Duration = Duration::from_millis(300);
 
@@ -76,6 +78,9 @@ async fn answer(components: &Components, from: u64, report: Report) -> Reply {
     let is_standalone = |id: &u64| !nodes.contains(id);
     readiness
         .retain(|(id, _)| *id == components.node || (is_standalone(&from) && is_standalone(id)));
+    if !components.retirement.borrow().is_serving() {
+        readiness.push((OUT_OF_SERVICE, false));
+    }
     Reply {
         readiness,
         reaches_half: table.reaches_half.load(Ordering::Relaxed),
@@ -108,6 +113,15 @@ impl Router {
         let (nodes, is_node) = (view.nodes(), self.node().is_some());
         let reaches_half = 2 * (replies.len() + usize::from(is_node)) >= nodes.len();
         table.reaches_half.store(reaches_half, Ordering::Relaxed);
+        let mut answers = replies
+            .iter()
+            .filter_map(|(_, reply)| reply.as_ref())
+            .peekable();
+        if !is_node && answers.peek().is_some() {
+            view.follow_service(
+                answers.all(|reply| !reply.readiness.contains(&(OUT_OF_SERVICE, false))),
+            );
+        }
         let mut peers = PeerReadiness {
             is_in_minority: !reaches_half,
             ..PeerReadiness::default()
@@ -122,7 +136,7 @@ impl Router {
             peers.is_in_minority &= !reply.reaches_half;
             peers.working.extend(reply.working);
             for (id, is_ready) in reply.readiness {
-                if id != view.node {
+                if id != view.node && id != OUT_OF_SERVICE {
                     table.record(id, is_ready);
                     peers.is_another_ready |= is_ready && nodes.contains(&id) == is_node;
                 }

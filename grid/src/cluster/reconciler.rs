@@ -48,6 +48,10 @@ const PUSH_WAIT: Duration = Duration::from_millis(1_000);
 pub(crate) static JOB: JobSpec =
     JobSpec::internal("reconciler", "moves replicas between nodes").every(IDLE_PERIOD);
 
+static MOVES: JobSpec = JobSpec::internal("replica_moves", "carries out a move of a replica").remedy("`grid node list` shows the move: start the nodes that it needs, or give them more memory. It is retried automatically")
+.on_demand(CHANGE_WAIT.saturating_mul(2))
+.explained_by(&["dead_node", "silent_node", "no_quorum", "no_leader"]);
+
 /// Runs until stopped, and is active only while this node leads the meta group.
 pub(crate) async fn reconcile(components: Arc<Components>, stop: CancellationToken, job: Job) {
     let mut pushed_epoch = 0;
@@ -138,6 +142,9 @@ async fn run_once(components: &Arc<Components>) -> bool {
             }
             .to_string()
         });
+        components
+            .jobs
+            .record(&MOVES, "", &blocker.as_ref().map_or(Ok(()), Err));
         let blocker =
             blocker.or_else(|| (!conditions.disks.is_empty()).then(|| conditions.describe()));
         set_activity(components, blocker);
@@ -262,10 +269,9 @@ async fn advance_move(
         Ok(Some(view)) => view,
         Ok(None) => return false,
         Err(error) => {
-            set_activity(
-                components,
-                Some(format!("{}: {error}", group_name(partition))),
-            );
+            let problem = format!("{}: {error}", group_name(partition));
+            components.jobs.record(&MOVES, "", &Err::<(), _>(&problem));
+            set_activity(components, Some(problem));
             return true;
         }
     };
@@ -318,9 +324,9 @@ async fn advance_move(
         }
     };
     tracing::info!(%partition, ?change, "a group's membership is changed");
-    if let Err(error) = call_leader(components, group, partition, Some(change)).await {
-        tracing::warn!(%partition, %error, "a group's membership could not be changed");
-    }
+    let changed = call_leader(components, group, partition, Some(change)).await;
+    let changed = changed.map_err(|error| format!("{}: {error}", group_name(partition)));
+    components.jobs.record(&MOVES, "", &changed);
     true
 }
 

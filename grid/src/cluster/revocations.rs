@@ -74,6 +74,37 @@ impl Revocations {
         issued_at_s < self.floor_s.max(not_before_s)
     }
 
+    /// The subject's record, whatever the floor.
+    #[must_use]
+    pub fn not_before_s(&self, subject: u128) -> Option<u64> {
+        self.records.get(&subject).map(|record| record.not_before_s)
+    }
+
+    /// Credentials of all subjects are revoked if they were issued before this time, in Unix seconds.
+    #[must_use]
+    pub fn floor_s(&self) -> u64 {
+        self.floor_s
+    }
+
+    /// The records, in the order of their subjects.
+    pub fn iter(&self) -> impl Iterator<Item = Revocation> + '_ {
+        self.records.iter().map(|(subject, record)| Revocation {
+            subject: *subject,
+            not_before_s: record.not_before_s,
+            forget_at_s: record.forget_at_s,
+        })
+    }
+
+    /// Adds records to a list that no grid uses yet, and raises its floor.
+    pub fn tighten(&mut self, records: impl IntoIterator<Item = Revocation>, floor_s: u64) {
+        self.floor_s = self.floor_s.max(floor_s);
+        for revocation in records {
+            // An update cannot split the records of one serial.
+            self.serial += 1;
+            self.insert(revocation, self.serial, REVOCATIONS_MAX);
+        }
+    }
+
     /// Increases with every change.
     pub(crate) fn serial(&self) -> u64 {
         self.serial

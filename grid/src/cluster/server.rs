@@ -16,9 +16,9 @@ use super::gateways::{
 use super::gossip::update_since;
 use super::map::{ClusterMap, NodeInfo};
 use super::messages::{
-    IntroductionReply, JoinReply, SERVICE_ADMIN, SERVICE_DISK, SERVICE_GOSSIP, SERVICE_GROUP,
-    SERVICE_INTRODUCE, SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_OPERATORS, SERVICE_POLICY,
-    SERVICE_REVOCATIONS, SERVICE_SPOOL_FILE,
+    GossipUpdate, IntroductionReply, JoinReply, SERVICE_ADMIN, SERVICE_DISK, SERVICE_GOSSIP,
+    SERVICE_GROUP, SERVICE_INTRODUCE, SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_OPERATORS,
+    SERVICE_POLICY, SERVICE_RETIREMENT, SERVICE_REVOCATIONS, SERVICE_SPOOL_FILE,
 };
 use super::meta::{execute_locally, execute_meta};
 use super::operations;
@@ -29,7 +29,7 @@ use super::space::{MapCommand, Rejection};
 use super::spool_files;
 use crate::health::status::GatewayEntry;
 use crate::node::components::Components;
-use crate::platform::{monotonic_now, wall_now};
+use crate::platform::monotonic_now;
 use crate::service::wire::{SERVICE_MEMORY, SERVICE_PACK_COPIES, reply_with, spawn_decoded};
 use crate::transport::Replier;
 
@@ -106,8 +106,8 @@ pub(crate) fn serve(
                 payload,
                 async |components, request: RevokeRequest| {
                     let wait = Duration::from_millis(request.remaining_ms).min(REVOKE_WAIT_MAX);
-                    // Use this node's clock: a wrong gateway clock could expire revocations too early.
-                    let now_s = wall_now().as_millis() / 1_000;
+                    // The request has no time. Without an agreed one, no revocation expires.
+                    let now_s = crate::time::if_agreed().unwrap_or_default().as_millis() / 1_000;
                     let command = operations::revoke_command(&components, request.order, now_s);
                     let result = execute_meta(&components, &command, monotonic_now() + wait).await;
                     // On failure, send no reply. The gateway retries.
@@ -118,6 +118,7 @@ pub(crate) fn serve(
             )
         }
         SERVICE_OPERATORS => sync::serve(components, payload, reply),
+        SERVICE_RETIREMENT => super::retirement::serve(components, payload, reply),
         SERVICE_LOAD => reporter::serve(components, from, payload, reply),
         SERVICE_POLICY | SERVICE_RESERVE => requests::serve(components, service, payload, reply),
         super::gateways::SERVICE_BROADCAST => {
@@ -209,7 +210,10 @@ fn answer_gateway_report(components: &Components, from: u64, report: Heartbeat) 
     let revocations = components.revocations.borrow().since(report.revocations);
     HeartbeatReply {
         grid_id: components.grid_id,
-        news: update_since(components, report.epoch),
+        news: GossipUpdate {
+            clock: components.resources.clock.now().unwrap_or_default(),
+            ..update_since(components, report.epoch)
+        },
         revocations,
         gateways: components.gateways.live(),
     }

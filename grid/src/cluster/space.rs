@@ -13,6 +13,7 @@ use super::map::{ClusterMap, NodeInfo, NodeState};
 use super::operators::list::{OperatorChange, Operators};
 pub(super) use super::rejection::Rejection;
 use super::revocations::{LEGACY_REVOCATIONS_MAX, Revocation, Revocations};
+use super::safeguards::Safeguards;
 use crate::node_id::NodeId;
 
 /// The longest address or zone, in bytes.
@@ -90,6 +91,8 @@ pub(crate) enum MapCommand {
         change: OperatorChange,
         at: Timestamp,
     },
+    /// Begins a restored grid's meta group. It is applied before the nodes start, and is never in a log.
+    Inherit(Box<Safeguards>),
 }
 
 /// The map's epoch after the command, or the rejection.
@@ -121,6 +124,26 @@ impl MapSpace {
 
     pub(super) fn operators(&self) -> &Operators {
         &self.operators
+    }
+
+    pub(crate) fn safeguards(&self) -> Safeguards {
+        Safeguards {
+            revocations: self.revocations.clone(),
+            operators: self.operators.clone(),
+            keys: self.keys.clone(),
+            policy: self.policy.clone(),
+        }
+    }
+
+    pub(super) fn safeguards_version(&self) -> String {
+        let (revocations, operators) = (self.revocations.serial(), self.operators.serial());
+        let keys: Vec<u8> = self.keys.0.values().flatten().copied().collect();
+        let keys = blake3::hash(&keys).to_hex();
+        format!(
+            "{revocations} {operators} {} {}",
+            self.policy.serial,
+            &keys[..16]
+        )
     }
 
     #[cfg(test)]
@@ -411,6 +434,11 @@ impl MapSpace {
         if let MapCommand::Found(map) = command {
             return Ok(self.map.get_or_insert(map).epoch);
         }
+        if let MapCommand::Inherit(inherited) = command {
+            (self.revocations, self.operators) = (inherited.revocations, inherited.operators);
+            self.keys = inherited.keys;
+            return Ok(0);
+        }
         let revoked = match &command {
             MapCommand::Revoke { order, now_s } => {
                 // Older builds use this capacity. A longer list implies that no member runs an older build.
@@ -439,6 +467,7 @@ impl MapSpace {
         let map = self.map.as_mut().ok_or(Rejection::NotFounded)?;
         match command {
             MapCommand::Found(_)
+            | MapCommand::Inherit(_)
             | MapCommand::Revoke { .. }
             | MapCommand::RevokeAmong { .. }
             | MapCommand::CheckKey { .. }

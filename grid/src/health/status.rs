@@ -429,7 +429,19 @@ pub struct NodeStatus {
     pub attached: BTreeMap<String, serde_json::Value>,
 }
 
+/// The key of the grid time in [`NodeStatus::attached`].
+pub(crate) const GRID_TIME: &str = "grid_time_ms";
+
 impl NodeStatus {
+    /// The grid's time, in milliseconds since the Unix epoch; zero while the node has none. For a build up to 1.0.0, the node's clock.
+    #[must_use]
+    pub fn grid_time_ms(&self) -> u64 {
+        let attached = self.attached.get(GRID_TIME);
+        attached
+            .and_then(serde_json::Value::as_u64)
+            .unwrap_or(self.clock_ms)
+    }
+
     /// The node's replica of a partition.
     #[must_use]
     pub fn replica(&self, partition: PartitionId) -> Option<&ReplicaStatus> {

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::spec::{JobSpec, RESTART};
 use super::status::{JobProblem, JobState, JobStatus};
-use crate::platform::{monotonic_now, since, sleep_unless_stopped, wall_now, whole_ms};
+use crate::platform::{monotonic_now, since, sleep_unless_stopped, whole_ms};
 
 /// A longer error is truncated. It may contain the response of an outside service.
 pub(super) const ERROR_CHARS_MAX: usize = 500;
@@ -82,6 +82,15 @@ impl Health {
         }
     }
 
+    fn forget_unrepeated_failure(&mut self, spec: &JobSpec) {
+        if spec
+            .repeat_window
+            .is_some_and(|window| since(self.reported) > window)
+        {
+            self.failure = None;
+        }
+    }
+
     /// The state, its duration and the error, if the job has a problem.
     fn problem(&self, spec: &JobSpec) -> Option<(JobState, Duration, &str)> {
         let silence = since(self.reported);
@@ -111,7 +120,12 @@ impl Health {
             ));
         }
         let lasts = since(self.failure.as_ref()?.began);
-        let state = match lasts < spec.grace {
+        // Work on demand has failed only until its last attempt.
+        let is_young = match spec.repeat_window {
+            Some(_) => lasts.saturating_sub(silence) < spec.grace,
+            None => lasts < spec.grace,
+        };
+        let state = match is_young {
             true => JobState::Retrying,
             false => JobState::Failing,
         };
@@ -152,7 +166,7 @@ impl Job {
     pub fn succeeded(&self) {
         let mut health = self.0.health.lock();
         health.enter(Phase::BetweenAttempts);
-        health.last_success_at_ms = Some(wall_now().as_millis());
+        health.last_success_at_ms = Some(crate::time::now_ms());
         let failure = health.failure.take();
         drop(health);
         if failure.is_some_and(|failure| failure.logged_error.is_some()) {
@@ -283,6 +297,7 @@ impl Job {
     fn record_failure(&self, error: &str) {
         let error = one_line(error);
         let mut health = self.0.health.lock();
+        health.forget_unrepeated_failure(self.0.spec);
         health.enter(Phase::BetweenAttempts);
         let logged = health.logged;
         let failure = health.failure.get_or_insert_with(|| Failure {
@@ -314,19 +329,25 @@ impl Job {
 
     /// Whether the registry keeps its handle: the job still runs, or its end is a problem that no `successor` has solved.
     pub(super) fn is_listed(&self, successor: Option<&Self>) -> bool {
-        let is_same =
-            |other: &Self| other.0.spec.name == self.0.spec.name && other.0.label == self.0.label;
+        let is_same = |other: &Self| other.is(self.0.spec, &self.0.label);
         match self.0.health.lock().phase {
             Phase::Finished => false,
             Phase::Ended | Phase::Panicked(_) => !successor.is_some_and(is_same),
-            Phase::Idle | Phase::BetweenAttempts | Phase::Working => Arc::strong_count(&self.0) > 1,
+            Phase::Idle | Phase::BetweenAttempts | Phase::Working => {
+                Arc::strong_count(&self.0) > 1 || self.0.spec.repeat_window.is_some()
+            }
         }
+    }
+
+    pub(super) fn is(&self, spec: &JobSpec, label: &str) -> bool {
+        self.0.spec.name == spec.name && self.0.label == label
     }
 
     /// The health of this instance.
     #[must_use]
     pub fn status(&self) -> JobStatus {
-        let (spec, health) = (self.0.spec, self.0.health.lock());
+        let (spec, mut health) = (self.0.spec, self.0.health.lock());
+        health.forget_unrepeated_failure(spec);
         let mut status = JobStatus {
             name: spec.name.to_owned(),
             purpose: spec.purpose.to_owned(),

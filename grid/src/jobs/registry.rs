@@ -42,7 +42,7 @@ impl Jobs {
         self.is_fenced() || *self.is_held.borrow()
     }
 
-    /// Stops the outward jobs until the process ends, because a restored grid has replaced this one.
+    /// Stops the outward jobs until the process ends. A [retirement](crate::NodeClient::retire) does that at every start.
     pub fn fence(&self) {
         self.fence.cancel();
     }
@@ -63,6 +63,29 @@ impl Jobs {
     #[must_use]
     pub fn register_for(&self, spec: &'static JobSpec, instance: impl Display) -> Job {
         self.insert(spec, instance.to_string())
+    }
+
+    /// Reports an attempt of [work on demand](JobSpec::on_demand). An instance is listed from its first failure on.
+    pub fn record<T>(
+        &self,
+        spec: &'static JobSpec,
+        instance: impl Display,
+        outcome: &Result<T, impl Display>,
+    ) {
+        let label = instance.to_string();
+        let listed = self
+            .listed
+            .lock()
+            .iter()
+            .find(|job| job.is(spec, &label))
+            .cloned();
+        match (outcome, listed) {
+            (Ok(_), None) => {}
+            (Ok(_), Some(job)) => job.succeeded(),
+            (Err(error), job) => job
+                .unwrap_or_else(|| self.insert(spec, label))
+                .failed(error),
+        }
     }
 
     /// Registers a job, and returns its task for the caller to spawn.

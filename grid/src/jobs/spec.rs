@@ -19,6 +19,7 @@ pub struct JobSpec {
     pub(super) grace: Duration,
     pub(super) timeout: Duration,
     pub(super) period: Option<Duration>,
+    pub(super) repeat_window: Option<Duration>,
     pub(super) explained_by: &'static [&'static str],
     pub(super) is_outward: bool,
 }
@@ -35,6 +36,7 @@ impl JobSpec {
             grace: GRACE,
             timeout: TIMEOUT,
             period: None,
+            repeat_window: None,
             explained_by: &[],
             is_outward: false,
         }
@@ -44,6 +46,13 @@ impl JobSpec {
     #[must_use]
     pub const fn internal(name: &'static str, purpose: &'static str) -> Self {
         Self::new(name, purpose, RESTART)
+    }
+
+    /// Replaces an [internal](Self::internal) job's advice to restart the process.
+    #[must_use]
+    pub const fn remedy(mut self, remedy: &'static str) -> Self {
+        self.remedy = remedy;
+        self
     }
 
     /// Declares that the job acts outside the grid and its database. Its task does not start while the registry
@@ -73,6 +82,14 @@ impl JobSpec {
     #[must_use]
     pub const fn every(mut self, period: Duration) -> Self {
         self.period = Some(period);
+        self
+    }
+
+    /// Declares work without a loop of its own, which [`Jobs::record`](super::Jobs::record) reports. It counts as failing only while
+    /// its failures repeat, each within `window` of the last.
+    #[must_use]
+    pub const fn on_demand(mut self, window: Duration) -> Self {
+        self.repeat_window = Some(window);
         self
     }
 

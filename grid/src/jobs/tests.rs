@@ -203,3 +203,24 @@ fn the_status_of_a_newer_build_is_readable() {
     let status: JobStatus = serde_json::from_str(json).expect("a status");
     assert_eq!(status.state, JobState::Unknown);
 }
+
+#[tokio::test(start_paused = true)]
+async fn work_on_demand_fails_only_while_its_failures_repeat() {
+    static RECEIVE: JobSpec = JobSpec::new("receive", "receives", "free space").on_demand(MINUTE);
+    let jobs = Jobs::default();
+    let record = |outcome: Result<(), &str>| jobs.record(&RECEIVE, "partition 1", &outcome);
+    record(Ok(()));
+    assert_eq!(states(&jobs), []);
+    record(Err("no space"));
+    advance(MINUTE).await;
+    assert_eq!(states(&jobs), [JobState::Retrying], "it has failed once");
+    record(Err("no space"));
+    assert_eq!(states(&jobs), [JobState::Failing]);
+    assert_eq!(problem(&jobs).error, "partition 1: no space");
+    advance(2 * MINUTE).await;
+    assert_eq!(states(&jobs), [JobState::Ok], "nobody tries any more");
+    record(Err("no space"));
+    assert_eq!(states(&jobs), [JobState::Retrying]);
+    record(Ok(()));
+    assert_eq!(states(&jobs), [JobState::Ok]);
+}

@@ -1,7 +1,6 @@
 //! The budget that a node's change feeds share. Without it, each partition would keep a full feed for ten minutes after its rush.
 
 use crate::node::components::Components;
-use crate::platform;
 
 /// The budget, as a multiple of one feed's limit.
 const FULL_FEEDS_MAX: usize = 2;
@@ -25,7 +24,7 @@ pub(super) async fn trim(components: &Components) {
         return;
     }
     let has_pump = resources.memory.status().reserves_copy;
-    let before = platform::wall_now() - AGE_MS_MIN;
+    let before = crate::time::now() - AGE_MS_MIN;
     replicas.sort_by_cached_key(|(_, member)| member.replica.feed_starts_at());
     for (_, member) in replicas {
         let upto_index = match has_pump {

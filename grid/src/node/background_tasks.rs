@@ -66,6 +66,9 @@ fn cluster_jobs(components: &Arc<Components>) -> Vec<Task> {
             route_finder::run(Router::clone(&client()), stop(), job)
         }),
         jobs.run(&sync::JOB, |job| sync::run(node(), stop(), job)),
+        jobs.run(&cluster::retirement::JOB, |job| {
+            cluster::retirement::run(node(), stop(), job)
+        }),
         jobs.run(&DEPARTURE, |_| cluster::leave(node(), stop())),
         jobs.run(&divergence::JOB, |job| divergence::run(node(), stop(), job)),
         jobs.run(&FAILOVER, |_| failover::run(node(), stop())),

@@ -15,7 +15,9 @@ use crate::cluster::inquiries::Inquiries;
 use crate::cluster::local_state::LocalState;
 use crate::cluster::map::NodeInfo;
 use crate::cluster::observers::Observers;
+use crate::cluster::service_stage;
 use crate::health::link_reports::{LINKS, STALE_PARTITIONS};
+use crate::health::status::GRID_TIME;
 use crate::health::status::{NodeStatus, StartStatus};
 use crate::jobs::remote::GatewayJobs;
 use crate::node::replica_table::ReplicaTable;
@@ -99,10 +101,22 @@ impl Components {
             .iter()
             .filter(|(_, member)| !member.group.is_fresh());
         let stale: Vec<_> = stale.map(|(partition, _)| partition).collect();
-        let link_reports = [
+        let own_reports = [
             (LINKS.to_owned(), serde_json::json!(self.transport.links())),
             (STALE_PARTITIONS.to_owned(), serde_json::json!(stale)),
+            (
+                GRID_TIME.to_owned(),
+                self.resources
+                    .clock
+                    .now()
+                    .unwrap_or_default()
+                    .as_millis()
+                    .into(),
+            ),
         ];
+        let retirement = Some(*self.retirement.borrow()).filter(|it| !it.is_serving());
+        let retirement =
+            retirement.map(|it| (service_stage::NAME.to_owned(), serde_json::json!(it)));
         NodeStatus {
             node_id: self.node,
             grid_id: format!("{:032x}", self.grid_id),
@@ -126,7 +140,8 @@ impl Components {
                 .read()
                 .iter()
                 .map(|(name, provider)| ((*name).to_owned(), provider()))
-                .chain(link_reports)
+                .chain(own_reports)
+                .chain(retirement)
                 .collect(),
             replicas: replicas.iter().map(|(_, member)| member.status()).collect(),
             unreachable: self.transport.unreachable(),

@@ -21,7 +21,7 @@ use crate::clock::{ClockMark, GridClock};
 use crate::cluster::disks::DiskApprovals;
 use crate::cluster::elastic::Policy;
 use crate::cluster::grid_view::GridView;
-use crate::cluster::map::META;
+use crate::cluster::service_stage::Retirement;
 use crate::error::StartError;
 use crate::feed::ReplaySlots;
 use crate::health::status::ReplicaRole;
@@ -56,6 +56,7 @@ pub(crate) struct NodeResources {
     pub(crate) backlog: Arc<Backlog>,
     pub(crate) memory: Arc<Memory>,
     policy: watch::Receiver<Arc<Policy>>,
+    retirement: watch::Receiver<Retirement>,
     pub(crate) clock: Arc<GridClock>,
     pub(crate) pacer: Arc<EntryPacer>,
     pub(crate) stop_ticks: CancellationToken,
@@ -87,16 +88,18 @@ impl NodeResources {
     ) -> Self {
         let gap_max = Duration::from_secs(settings.clock_gap_max_s);
         let clock = GridClock::new(
-            monotonic_now(),
+            platform::boot_clock_now(),
             ClockMark::read(&settings.data_dir),
             gap_max,
         );
+        clock.publish_mark();
         Self {
             node: grid_view.node,
             grid_id: grid_view.grid_id,
             wal: Arc::new(wal),
             memory: Arc::new(memory),
             policy: grid_view.policy.subscribe(),
+            retirement: grid_view.retirement.subscribe(),
             backlog: Arc::new(Backlog::new(BacklogBounds {
                 soft_bytes: settings.pump_backlog_soft_bytes,
                 max_bytes: settings.pump_backlog_max_bytes,
@@ -121,10 +124,7 @@ impl NodeResources {
     }
 
     fn snapshots(&self, partition: PartitionId) -> PathBuf {
-        match partition {
-            META => self.settings.data_dir.join("snapshots/meta"),
-            _ => snapshot::directory(&self.settings.data_dir, partition),
-        }
+        snapshot::directory(&self.settings.data_dir, partition)
     }
 
     /// Creates a replica's directory. Returns false if the disk is full; opening the replica reports any other error.
@@ -228,6 +228,7 @@ impl NodeResources {
             stop: stop.clone(),
             metrics: ProposerMetrics::new(partition),
             policy: self.policy.clone(),
+            retirement: self.retirement.clone(),
         };
         let proposing = self
             .jobs

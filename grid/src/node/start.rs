@@ -92,9 +92,9 @@ pub(super) async fn start(
     let components = Arc::new(Components {
         kind,
         info,
+        local_state: LocalState::new(directory.path(), &grid_view, options.members.clone()),
         grid_view,
         replicas: Arc::default(),
-        local_state: LocalState::new(directory.path(), grid_id, options.members.clone()),
         storage: Arc::new(Storage::new(directory, Arc::clone(&resources.wal))?),
         resources,
         deposits: Deposits::default(),

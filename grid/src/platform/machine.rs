@@ -1,7 +1,10 @@
 //! The platform implementation that uses the real operating system.
 
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use nix::time::{ClockId, clock_gettime};
 
 use super::Uptime;
 pub(crate) use super::runtime::GridRuntime as Runtime;
@@ -42,6 +45,15 @@ pub(crate) mod fs {
             free_bytes: found.f_bavail.saturating_mul(found.f_frsize),
             total_bytes: found.f_blocks.saturating_mul(found.f_frsize),
         })
+    }
+
+    /// Dates a file by the grid's time instead of the machine's clock, for a file that expires.
+    pub(crate) fn date_by_grid_time(path: &Path) {
+        let dated =
+            File::open(path).and_then(|file| file.set_modified(crate::time::now_utc().into()));
+        if let Err(error) = dated {
+            tracing::debug!(%error, "a file keeps the date of the machine's clock");
+        }
     }
 
     /// When a file was last written, in milliseconds since the Unix epoch.
@@ -95,12 +107,37 @@ pub(crate) mod random {
     pub(crate) use getrandom::{fill, u64};
 }
 
-/// Milliseconds since the Unix epoch.
-pub(super) fn wall_clock_ms() -> u64 {
-    let since = SystemTime::now()
+/// The time since the Unix epoch, by the machine's clock.
+pub(crate) fn wall_clock() -> Duration {
+    SystemTime::now()
         .duration_since(UNIX_EPOCH)
-        .unwrap_or(Duration::ZERO);
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+        .unwrap_or(Duration::ZERO)
+}
+
+fn read_clock(clock: ClockId) -> Duration {
+    // Fails only for a clock that the system lacks.
+    clock_gettime(clock).map_or(Duration::ZERO, Duration::from)
+}
+
+/// The time since the machine booted, including suspensions.
+pub(crate) fn boot_time() -> Duration {
+    #[cfg(target_os = "linux")]
+    return read_clock(ClockId::CLOCK_BOOTTIME);
+    #[cfg(not(target_os = "linux"))]
+    read_clock(ClockId::CLOCK_MONOTONIC)
+}
+
+/// How long the machine has been suspended, which the monotonic clock has not counted. Only Linux reports it.
+pub(crate) fn time_suspended() -> Duration {
+    static LONGEST_US: AtomicU64 = AtomicU64::new(0);
+    // In this order, a delay between the two readings can only lower the difference.
+    let suspended = boot_time().saturating_sub(read_clock(ClockId::CLOCK_MONOTONIC));
+    let suspended_us = u64::try_from(suspended.as_micros()).unwrap_or(u64::MAX);
+    let longest_us = LONGEST_US.load(Ordering::Relaxed);
+    if suspended_us > longest_us {
+        LONGEST_US.fetch_max(suspended_us, Ordering::Relaxed);
+    }
+    Duration::from_micros(suspended_us.max(longest_us))
 }
 
 /// The kernel's boot ID, which changes on every boot.

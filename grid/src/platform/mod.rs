@@ -27,10 +27,14 @@ mod utilisation;
 mod watch;
 
 #[cfg(not(feature = "sim"))]
+use background::free;
+#[cfg(not(feature = "sim"))]
 pub(crate) use background::{in_background, sleep_blocking};
 pub(crate) use deferred_drop::DeferredDrop;
 #[cfg(not(feature = "sim"))]
-pub(crate) use machine::{AsyncFile, Runtime, blocking, fs, net, random, uptime};
+pub(crate) use machine::{
+    AsyncFile, Runtime, blocking, boot_time, fs, net, random, time_suspended, uptime, wall_clock,
+};
 #[cfg(feature = "sim")]
 pub(crate) use simulated::{
     AsyncFile, Runtime, blocking, fs, in_background, net, random, read_memory, sleep_blocking,
@@ -40,8 +44,6 @@ pub(crate) use simulated::{
 use simulated::{free, wall_clock_ms};
 pub(crate) use utilisation::BUSY_UTILISATION;
 pub use utilisation::Utilisation;
-#[cfg(not(feature = "sim"))]
-use {background::free, machine::wall_clock_ms};
 
 #[cfg(not(feature = "sim"))]
 pub use memory::register_allocator;
@@ -69,6 +71,21 @@ pub(crate) async fn pause(duration: Duration) {
     tokio::time::sleep(duration).await;
 }
 
+#[cfg(feature = "sim")]
+pub(crate) fn wall_clock() -> Duration {
+    Duration::from_millis(wall_clock_ms())
+}
+
+#[cfg(feature = "sim")]
+pub(crate) fn boot_time() -> Duration {
+    Duration::ZERO
+}
+
+#[cfg(feature = "sim")]
+pub(crate) fn time_suspended() -> Duration {
+    Duration::ZERO
+}
+
 use std::time::{Duration, Instant};
 
 use grid_core::Timestamp;
@@ -77,6 +94,11 @@ use tokio_util::sync::CancellationToken;
 /// The monotonic clock: the system's, or the paused one of a test or simulation.
 pub(crate) fn monotonic_now() -> Instant {
     tokio::time::Instant::now().into_std()
+}
+
+/// Like [`monotonic_now`], but it also advances while the machine is suspended. Leases and clock readings use it. Never compare the two.
+pub(crate) fn boot_clock_now() -> Instant {
+    monotonic_now() + time_suspended()
 }
 
 /// The time elapsed since `then` on the monotonic clock.
@@ -112,9 +134,9 @@ pub(crate) struct Uptime {
     pub(crate) ms: u64,
 }
 
-/// The wall clock time, which may jump.
+/// The machine's wall clock, which may be wrong. See [`crate::time`].
 pub(crate) fn wall_now() -> Timestamp {
-    Timestamp::from_millis(wall_clock_ms())
+    Timestamp::from_millis(whole_ms(wall_clock()))
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

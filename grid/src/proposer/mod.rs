@@ -13,6 +13,7 @@ pub(crate) mod admission;
 pub(crate) mod backlog;
 mod batching;
 pub(crate) mod command;
+mod outage;
 pub(crate) mod piggyback;
 mod submission;
 
@@ -32,13 +33,16 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use batching::EntryPacer;
 use batching::{IN_FLIGHT_SLOTS, Pipeline, gather, until};
+use outage::OutageWatch;
 use piggyback::{Piggyback, Urgency};
 use submission::OutcomeCallback;
 pub(crate) use submission::{CommitCallback, OutcomeRef, ProposalResult, Submission};
 
 use crate::REQUEST_LOG;
 use crate::clock::GridClock;
+use crate::cluster::META;
 use crate::cluster::elastic::Policy;
+use crate::cluster::service_stage::Retirement;
 use crate::leadership::Leadership;
 use crate::platform::{self, monotonic_now, random};
 use crate::proposer::admission::Admission;
@@ -49,8 +53,8 @@ use crate::replica::state::ReplicaState;
 const ENTRY_BYTES_MAX: usize = 1 << 20;
 /// Delay before a tick that had no effect is proposed again.
 const TICK_RETRY: Duration = Duration::from_millis(200);
-/// The retry delay returned to clients while the clock is in doubt.
-const CLOCK_RETRY_AFTER_MS: u64 = 2_000;
+/// The retry delay returned to clients while the clock is in doubt, or the grid is out of service.
+const RETRY_AFTER_MS: u64 = 2_000;
 /// The longest sleep while waiting for a deadline, so that a clock change is noticed.
 const DEADLINE_SLEEP_MAX: Duration = Duration::from_secs(5);
 
@@ -85,6 +89,7 @@ pub(crate) struct Proposer {
     /// The feature level that is active in the grid.
     pub(crate) feature_level: Arc<AtomicU16>,
     pub(crate) policy: watch::Receiver<Arc<Policy>>,
+    pub(crate) retirement: watch::Receiver<Retirement>,
     pub(crate) stop: CancellationToken,
     /// Cancelled before a shutdown. The waiting submissions are then proposed, and later background work gets no beat, so that
     /// the pump can write the log to its end.
@@ -225,7 +230,7 @@ impl Proposer {
         };
         let mut waiting: Vec<Submission> = Vec::new();
         let (mut not_before, mut last_entry_at) = (None, None);
-        let mut may_be_unlogged = true;
+        let (mut may_be_unlogged, mut outages) = (true, OutageWatch::default());
         loop {
             let slots = Arc::clone(&in_flight).acquire_many_owned(pipeline.slots());
             let Ok(permit) = slots.await else {
@@ -248,7 +253,7 @@ impl Proposer {
                     () = self.clock.wait_until_known() => {}
                     // A clock in doubt may stay so until an operator checks it.
                     () = self.clock.time_lost() => reject(waiting.drain(..), || {
-                        overloaded("clock", CLOCK_RETRY_AFTER_MS)
+                        overloaded("clock", RETRY_AFTER_MS)
                     }),
                 }
                 continue;
@@ -257,6 +262,13 @@ impl Proposer {
             let (submissions, ahead) = (&mut self.submissions, (&*in_flight, &pipeline));
             if !gather(submissions, &mut waiting, ahead, not_before, taken).await {
                 return;
+            }
+            if self.replica.partition() != META && !self.retirement.borrow().is_serving() {
+                let retry_after_ms = RETRY_AFTER_MS;
+                reject(waiting.drain(..), || ProposalError::Overloaded {
+                    retry_after_ms,
+                });
+                continue;
             }
             let batch = take_batch(&mut waiting);
             let delay = self.replica.commit_delay().average();
@@ -269,13 +281,17 @@ impl Proposer {
             let mut restore = None;
             // The flag spares all later entries the state's lock.
             if may_be_unlogged
-                && let Some(unlogged) = self
-                    .replica
-                    .read_loaded(|state| state.post().outbox().unlogged_restore())
+                && let Some((unlogged, latest)) = self.replica.read_loaded(|state| {
+                    let outbox = state.post().outbox();
+                    (outbox.unlogged_restore(), outbox.restore())
+                })
             {
                 (restore, may_be_unlogged) = (unlogged, unlogged.is_some());
+                outages.note_restore(latest);
             }
-            self.propose(batch, restore, permit).await;
+            let due = *ticks.deadline.borrow();
+            let mark = |now| outages.mark(now, due);
+            self.propose(batch, (restore, mark), permit).await;
         }
     }
 
@@ -333,7 +349,12 @@ impl Proposer {
 
     /// Encodes an entry with its directives. A client may retry a skipped command after its idempotency record has expired, so
     /// the skip is repeated.
-    fn encode(&self, entry: &Entry<'_>, restore: Option<Restore>) -> Result<Vec<u8>, CodecError> {
+    fn encode(
+        &self,
+        entry: &Entry<'_>,
+        restore: Option<Restore>,
+        outage_ends_at: Option<Timestamp>,
+    ) -> Result<Vec<u8>, CodecError> {
         let (partition, policy) = (self.replica.partition(), self.policy.borrow());
         let decisions = policy
             .decisions
@@ -353,10 +374,13 @@ impl Proposer {
                 .filter(is_retried)
                 .collect(),
         };
-        let bytes = match restore {
-            Some(restore) => restore.add_to(&entry.encode()?)?,
-            None => entry.encode()?,
-        };
+        let mut bytes = entry.encode()?;
+        if let Some(at) = outage_ends_at.filter(|_| entry.rules >= self.kind.outages_since()) {
+            bytes = grid_core::outage::mark(&bytes, at)?;
+        }
+        if let Some(restore) = restore {
+            bytes = restore.add_to(&bytes)?;
+        }
         match directives == Directives::default() {
             true => Ok(bytes),
             false => directives.add_to(&bytes),
@@ -367,7 +391,7 @@ impl Proposer {
     async fn propose(
         &self,
         batch: Vec<Submission>,
-        restore: Option<Restore>,
+        (restore, outage_mark): (Option<Restore>, impl FnOnce(Timestamp) -> Option<Timestamp>),
         permit: tokio::sync::OwnedSemaphorePermit,
     ) {
         let proposed_at = monotonic_now();
@@ -410,7 +434,7 @@ impl Proposer {
         // No client waits for a tick or a pump checkpoint. If they counted, the pump would throttle itself on an idle grid.
         let has_client_work = !bodies.is_empty() || !deliveries.is_empty();
         let entry = entry.with_deliveries(deliveries);
-        let bytes = match self.encode(&entry, restore) {
+        let bytes = match self.encode(&entry, restore, outage_mark(entry.now)) {
             Ok(bytes) => Bytes::from(bytes),
             Err(error) => {
                 tracing::error!(%error, "an entry could not be encoded");

@@ -3,6 +3,8 @@
 //! openraft infers such times from log positions. This module credits each response only to its own request, as of the time that
 //! request was sent. That matters for a leader that was paused: on resuming, it finds old responses in its sockets. If it credited
 //! one to a new request, it would serve reads under a lease that it does not have.
+//!
+//! The times are those of `boot_clock_now`, so that a lease also runs out while the leader's machine is suspended.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -18,7 +18,7 @@ use super::end_of_log::fetch_vote_and_log;
 use super::pacing::{FollowerProgress, PacedAppends};
 use super::types::{Append, AppendResult, TypeConfig, Vote, last_of};
 use super::wire::{self, SERVICE_APPEND_STREAM};
-use crate::platform::{self, Utilisation, monotonic_now};
+use crate::platform::{Utilisation, boot_clock_now};
 use crate::transport::{Lane, StreamReceiver, StreamSender, Transport, TransportError};
 
 /// Bounds the unanswered appends, which wait in the follower's memory. Each takes one slot, and one more per [`SLOT_BYTES`].
@@ -121,7 +121,7 @@ impl Follower {
                 .map_err(closed)?;
             let sent = Sent {
                 vote,
-                at: monotonic_now(),
+                at: boot_clock_now(),
                 receiver,
                 _slots,
             };
@@ -165,7 +165,8 @@ impl Replies {
         self.receiver = sent.receiver.take().or(self.receiver.take());
         let receiver = self.receiver.as_mut().ok_or(TransportError::StreamClosed)?;
         let reply = receiver.reply_within(SYNC_WAIT).await?;
-        self.seconds.record(platform::since(sent.at).as_secs_f64());
+        let round_trip = boot_clock_now().saturating_duration_since(sent.at);
+        self.seconds.record(round_trip.as_secs_f64());
         let mut result = codec::decode::<wire::StreamReply>(&reply)
             .map_err(closed)?
             .into();

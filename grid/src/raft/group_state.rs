@@ -10,7 +10,7 @@ use super::group::Group;
 use super::types::{LogId, TypeConfig};
 use crate::health::status::{FollowerStatus, ReplicaRole};
 use crate::leadership::Leadership;
-use crate::platform::{monotonic_now, whole_ms};
+use crate::platform::{boot_clock_now, whole_ms};
 
 /// A point-in-time copy of a group's status on this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,7 +84,7 @@ impl Group {
         // openraft's own acknowledgement times are unreliable; see `acknowledgements`.
         let acknowledged = &self.lease.acknowledged;
         let (own, term) = (metrics.id, metrics.current_term);
-        let now = monotonic_now();
+        let now = boot_clock_now();
         let silent_ms = |since: Instant| whole_ms(now.saturating_duration_since(since));
         let quorum = match metrics.state {
             ServerState::Leader => {

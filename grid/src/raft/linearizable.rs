@@ -10,7 +10,7 @@ use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
 
 use super::group::Group;
-use crate::platform::monotonic_now;
+use crate::platform::boot_clock_now;
 
 /// How long a linearizable read waits for a quorum and for the state to catch up.
 const READ_WAIT: Duration = Duration::from_millis(2_000);
@@ -27,7 +27,7 @@ pub(crate) enum ReadRejection {
 impl Group {
     /// Returns once this replica's state reflects every write acknowledged before the call.
     pub(crate) async fn await_linearizable(&self) -> Result<(), ReadRejection> {
-        let arrived_at = monotonic_now();
+        let arrived_at = boot_clock_now();
         if self.held_lease_at(arrived_at) {
             return Ok(());
         }
@@ -75,7 +75,14 @@ impl Group {
     /// Whether this replica leads, no other node can lead right now, and the state holds every acknowledged write. Sends no
     /// message and does not wait.
     pub(crate) fn holds_lease(&self) -> bool {
-        self.held_lease_at(monotonic_now())
+        self.held_lease_at(boot_clock_now())
+    }
+
+    /// Whether no entry of the local log waits to be applied. Only a hint, which may be out of date.
+    pub(crate) fn has_applied_its_log(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        metrics.last_log_index <= metrics.last_applied.map(|id| id.index)
     }
 
     /// Like [`Self::holds_lease`] for a past `moment`: whether this replica leads now, and the acknowledgements received so far

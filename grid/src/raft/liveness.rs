@@ -14,7 +14,7 @@ use super::group::Group;
 use super::types::LogId;
 use crate::health::status::ReplicaRole;
 use crate::node_id::NodeId;
-use crate::platform::{monotonic_now, since, whole_ms};
+use crate::platform::{boot_clock_now, monotonic_now, since, whole_ms};
 use crate::transport::Lane;
 
 /// A leader counts as lost after this many election timeouts of silence. One timeout would flap on a busy machine.
@@ -117,10 +117,11 @@ impl Group {
                 .latest_of_majority((metrics.id, term), voters)
         };
         let is_recent = |at: Instant| since(at) <= age_max;
+        let is_recently_sent = |at| boot_clock_now().saturating_duration_since(at) <= age_max;
         self.contact
             .complete_at(metrics.last_applied)
             .is_some_and(is_recent)
-            || terms.into_iter().filter_map(led_at).any(is_recent)
+            || terms.into_iter().filter_map(led_at).any(is_recently_sent)
             || (metrics.state == ServerState::Leader
                 && voters.iter().flatten().all(|voter| *voter == metrics.id))
     }

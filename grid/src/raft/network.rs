@@ -31,7 +31,7 @@ use super::append_stream::Follower;
 use super::types::{AppendResult, SnapshotMeta, SnapshotPosition, TypeConfig, Vote, last_of};
 use super::wire::{self, RaftRequest, SERVICE_RAFT, SERVICE_SNAPSHOT, SnapshotHeader};
 use crate::cluster::disks::DiskApprovals;
-use crate::platform::{self, AsyncFile, Utilisation, monotonic_now};
+use crate::platform::{self, AsyncFile, Utilisation, boot_clock_now, monotonic_now};
 use crate::snapshot::SnapshotFile;
 use crate::transport::{Lane, Transport, TransportError};
 
@@ -192,7 +192,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         rpc: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<AppendResult, RPCError<TypeConfig>> {
-        let (term, sent) = (rpc.vote.leader_id.term, monotonic_now());
+        let (term, sent) = (rpc.vote.leader_id.term, boot_clock_now());
         let (previous, last) = (rpc.prev_log_id, last_of(&rpc));
         // openraft suggests the heartbeat interval as the timeout, but a later reply still renews the lease.
         let pending =

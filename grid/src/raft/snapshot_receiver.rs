@@ -14,6 +14,7 @@ use super::network::SNAPSHOT_STALL;
 use super::state_machine::check_position;
 use super::types::TypeConfig;
 use super::wire::{self, SnapshotHeader};
+use crate::jobs::Jobs;
 use crate::platform;
 use crate::replica::state::ReplicaState;
 use crate::snapshot::{self, transfer};
@@ -28,7 +29,7 @@ const UNLOAD_BYTES_MIN: u64 = 4 << 20;
 impl Group {
     pub(crate) async fn serve_snapshot(
         &self,
-        replica: &Arc<ReplicaState>,
+        (replica, jobs): (&Arc<ReplicaState>, &Jobs),
         header: SnapshotHeader,
         sender: StreamSender,
         mut receiver: StreamReceiver,
@@ -61,13 +62,16 @@ impl Group {
                     .map(platform::DeferredDrop::new),
             );
             let _ = platform::blocking(move || snapshot::discard(&file.path)).await;
+            jobs.record(
+                &transfer::JOB,
+                format_args!("partition {}", replica.partition()),
+                &installed,
+            );
             match installed.map(|response| codec::encode(&wire::Vote::from(response.vote))) {
                 // If the leader has disconnected, it will retry.
                 Ok(Ok(response)) => return drop(sender.send(Bytes::from(response)).await),
                 Ok(Err(error)) => tracing::error!(%error, "a response cannot be encoded"),
-                Err(error) => {
-                    tracing::warn!(partition = %replica.partition(), %error, "a leader's snapshot was not installed")
-                }
+                Err(_) => {}
             }
         }
         tokio::time::sleep(FAILURE_PAUSE).await;

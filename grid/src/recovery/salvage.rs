@@ -148,18 +148,21 @@ impl Survivor {
     /// # Errors
     /// As for [`Self::rebuild`].
     pub fn policy(&self) -> Result<Option<Policy>, SalvageError> {
+        let policy = self.safeguards()?.unwrap_or_default().policy();
+        policy.map_err(|error| SalvageError::Replica(error.to_string()))
+    }
+
+    /// `None` if this node has no replica of the meta group. Blocking.
+    ///
+    /// # Errors
+    /// As for [`Self::rebuild`].
+    pub fn safeguards(&self) -> Result<Option<crate::Safeguards>, SalvageError> {
         if self.position(META).is_none() {
             return Ok(None);
         }
         let state: Box<dyn Any> = self.rebuild(META)?.state;
         let state = state.downcast_ref::<PartitionState<MapSpace>>();
-        let stored = state
-            .map(|state| state.space().policy())
-            .filter(|stored| stored.serial > 0);
-        let policy = stored
-            .map(|stored| serde_json::from_str(&stored.json))
-            .transpose();
-        policy.map_err(|error| SalvageError::Replica(error.to_string()))
+        Ok(state.map(|state| state.space().safeguards()))
     }
 
     fn rebuild_from(

@@ -118,11 +118,20 @@ async fn supervise(
     let (components, member) = (Arc::clone(components), Arc::clone(member));
     tasks.spawn(stop.run_until_cancelled_owned(async move {
         // An old snapshot lets the pump replay more. If the log after it fails here, only a current one helps.
-        let index_min = if is_first { 0 } else { member.group.state().applied_index };
+        let index_min = if is_first {
+            0
+        } else {
+            member.group.state().applied_index
+        };
         if uses_own_disk {
             reload(&components, &member).await;
-        } else if let Err(error) = rebuild::rebuild_from(&components, partition, index_min).await {
-            tracing::warn!(%partition, %error, "the replica was not rebuilt; the node will try again");
+        } else {
+            let rebuilt = rebuild::rebuild_from(&components, partition, index_min).await;
+            components.jobs.record(
+                &crate::snapshot::transfer::JOB,
+                format_args!("partition {partition}"),
+                &rebuilt,
+            );
         }
     }));
 }

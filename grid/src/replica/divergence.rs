@@ -29,7 +29,6 @@ use crate::health::status::Divergence;
 use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
-use crate::platform::wall_now;
 use crate::replica::member::RaftMember;
 use crate::service::wire::{SERVICE_DIVERGED, SERVICE_HASHES};
 
@@ -214,7 +213,7 @@ async fn handle_comparison(
                 index,
                 own_hash: own.to_string(),
                 other_hash: other.to_string(),
-                noticed_at_ms: wall_now().as_millis(),
+                noticed_at_ms: crate::time::now_ms(),
                 decided: false,
             });
             return;
@@ -271,7 +270,7 @@ pub(crate) async fn handle_notice(member: &RaftMember, notice: DivergenceNotice)
         index: notice.index,
         own_hash: own.to_string(),
         other_hash: notice.hash.to_string(),
-        noticed_at_ms: wall_now().as_millis(),
+        noticed_at_ms: crate::time::now_ms(),
         decided: true,
     };
     tracing::error!(

@@ -5,7 +5,7 @@
 //! every write that was acknowledged before the request. Later reads reuse this result while it is recent enough for them. So
 //! many reads share one request, and without reads no request is sent.
 //!
-//! All times come from the local monotonic clock. Clocks of different nodes are never compared.
+//! All times come from a local clock that also runs during a suspension. Clocks of different nodes are never compared.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::leadership::Leadership;
-use crate::platform::{monotonic_now, remaining};
+use crate::platform::{boot_clock_now, monotonic_now, remaining};
 use crate::raft::Group;
 use crate::replica::state::ReplicaState;
 use crate::service::wire::SERVICE_READ_INDEX;
@@ -66,7 +66,7 @@ impl Staleness {
 
     /// Returns an upper bound of the state's age, or `None` if the age may exceed `age_max`.
     pub(crate) async fn age_within(&self, age_max: Duration) -> Option<Duration> {
-        let arrived_at = monotonic_now();
+        let arrived_at = boot_clock_now();
         if self.group.holds_lease() {
             self.record_complete(arrived_at);
             return Some(Duration::ZERO);
@@ -78,9 +78,13 @@ impl Staleness {
         let mut last_request = self.last_request.lock().await;
         // If another reader sent a request after this read arrived, reuse its result.
         if last_request.is_none_or(|sent_at| sent_at < arrived_at) {
-            let sent_at = monotonic_now();
+            let sent_at = boot_clock_now();
             *last_request = Some(sent_at);
-            if self.catch_up(sent_at + CATCH_UP_WAIT).await.is_some() {
+            if self
+                .catch_up(monotonic_now() + CATCH_UP_WAIT)
+                .await
+                .is_some()
+            {
                 self.record_complete(sent_at);
             }
         }

@@ -1,5 +1,6 @@
 //! Serves the routing clients of other processes: commands, cross-partition messages, queries and change feeds.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -126,6 +127,26 @@ pub(super) async fn query(components: &Arc<Components>, payload: &Bytes, reply: 
         }
         Err(rejection) => reply_with(reply, &rejection),
     }
+}
+
+pub(super) fn applied_indexes(components: &Components, payload: &Bytes, reply: Replier) {
+    let Ok(partitions) = codec::decode::<Vec<PartitionId>>(payload) else {
+        return;
+    };
+    let index_of = |partition| {
+        let member = components
+            .replicas
+            .get(partition)
+            .filter(|member| member.group.holds_lease())?;
+        Some((partition, member.replica.settled_index()?))
+    };
+    reply_with(
+        reply,
+        &partitions
+            .into_iter()
+            .filter_map(index_of)
+            .collect::<BTreeMap<_, _>>(),
+    );
 }
 
 /// Replies with a flag for each requested partition, followed by its answer if the flag is set.

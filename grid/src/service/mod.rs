@@ -24,14 +24,17 @@ use crate::recovery::rebuild::{self, FetchRequest};
 use crate::replica::divergence::{self, DivergenceNotice, HashesRequest};
 use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 
-use clients::{execute, execute_gathered, execute_traced, feed, query, query_each, receive_batch};
+use clients::{
+    applied_indexes, execute, execute_gathered, execute_traced, feed, query, query_each,
+    receive_batch,
+};
 use wire::{
-    SERVICE_BACKUP, SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_GATHERED,
-    SERVICE_EXECUTE_TRACED, SERVICE_FEED, SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FORWARD,
-    SERVICE_FORWARD_FOR_NODE, SERVICE_HASHES, SERVICE_LEADER_COMMAND, SERVICE_MESSAGE_BATCH,
-    SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_READ_INDEX, SERVICE_REBUILD,
-    SERVICE_REPLAY, SERVICE_ROUTES, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with,
-    spawn_decoded,
+    SERVICE_APPLIED_INDEXES, SERVICE_BACKUP, SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE,
+    SERVICE_EXECUTE_GATHERED, SERVICE_EXECUTE_TRACED, SERVICE_FEED, SERVICE_FETCH,
+    SERVICE_FILTERED_FEED, SERVICE_FORWARD, SERVICE_FORWARD_FOR_NODE, SERVICE_HASHES,
+    SERVICE_LEADER_COMMAND, SERVICE_MESSAGE_BATCH, SERVICE_PROVIDED, SERVICE_QUERY,
+    SERVICE_QUERY_EACH, SERVICE_READ_INDEX, SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_ROUTES,
+    SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
 };
 
 /// Serves the peers. Requests get no reply until the node's components exist and have been set.
@@ -75,6 +78,7 @@ impl Handler for Services {
             SERVICE_EXECUTE => execute(components, &payload, Urgency::Immediate, None, reply),
             SERVICE_EXECUTE_TRACED => execute_traced(components, &payload, reply),
             SERVICE_EXECUTE_GATHERED => execute_gathered(components, &payload, reply),
+            SERVICE_APPLIED_INDEXES => applied_indexes(components, &payload, reply),
             SERVICE_QUERY_EACH => {
                 let components = Arc::clone(components);
                 tokio::spawn(async move { query_each(&components, &payload, reply).await });
@@ -199,10 +203,11 @@ impl Handler for Services {
                     return;
                 };
                 if let Some(member) = components.replicas.group(PartitionId(header.group)) {
+                    let jobs = components.jobs.clone();
                     tokio::spawn(async move {
                         member
                             .group
-                            .serve_snapshot(&member.replica, header, sender, receiver)
+                            .serve_snapshot((&member.replica, &jobs), header, sender, receiver)
                             .await
                     });
                 }

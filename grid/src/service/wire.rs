@@ -60,6 +60,8 @@ pub(crate) const SERVICE_FORWARD: u8 = 36;
 pub(crate) const SERVICE_FORWARD_FOR_NODE: u8 = 37;
 /// Service: like [`SERVICE_EXECUTE`], for a command that may wait for an entry. An optional trace context precedes the request.
 pub(crate) const SERVICE_EXECUTE_GATHERED: u8 = 38;
+/// Service: the applied index of each requested partition whose lease this node holds.
+pub(crate) const SERVICE_APPLIED_INDEXES: u8 = 39;
 
 /// Service: running hashes at given indexes.
 pub(crate) const SERVICE_HASHES: u8 = 40;

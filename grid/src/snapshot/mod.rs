@@ -53,7 +53,10 @@ const RETRY_AFTER_MS: u64 = 10_000;
 
 /// The directory of a partition's snapshots, within a node's directory.
 pub(crate) fn directory(node_directory: &Path, partition: PartitionId) -> PathBuf {
-    node_directory.join(format!("snapshots/p{partition}"))
+    match partition {
+        crate::cluster::META => node_directory.join("snapshots/meta"),
+        _ => node_directory.join(format!("snapshots/p{partition}")),
+    }
 }
 
 /// A complete snapshot on disk.
@@ -188,7 +191,7 @@ impl SnapshotStore {
             .and_then(|()| self.decode(&temporary))
             .and_then(|()| self.publish(&temporary, position));
         if let Err(error) = &written {
-            let at_ms = platform::wall_now().as_millis();
+            let at_ms = crate::time::now_ms();
             let pause_ms = if error.kind() == io::ErrorKind::StorageFull {
                 0
             } else {
@@ -265,7 +268,7 @@ impl SnapshotStore {
     pub(crate) fn is_backing_off(&self) -> bool {
         let failure = self.inner.failure.lock();
         let is_within = |(failure, until_ms): &(SnapshotFailure, u64)| {
-            (failure.at_ms..*until_ms).contains(&platform::wall_now().as_millis())
+            (failure.at_ms..*until_ms).contains(&crate::time::now_ms())
         };
         failure.as_ref().is_some_and(is_within)
     }
@@ -474,6 +477,7 @@ impl SnapshotStore {
             .inner
             .directory
             .join(format!("{:016x}.snap", position.index()));
+        fs::date_by_grid_time(temporary);
         fs::rename(temporary, &path)?;
         File::open(&self.inner.directory)?.sync_all()?;
         let file = SnapshotFile { path };

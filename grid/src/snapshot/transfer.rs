@@ -8,8 +8,18 @@ use bytes::Bytes;
 use tokio::io::AsyncWriteExt;
 
 use super::SnapshotFile;
+use crate::jobs::JobSpec;
 use crate::platform::AsyncFile;
 use crate::transport::{StreamReceiver, StreamSender};
+
+pub(crate) static JOB: JobSpec = JobSpec::new(
+    "snapshot_transfers",
+    "receives snapshots for new, lagging and halted replicas",
+    "the node needs room for the partition's snapshot on its disk and in its memory (`grid snapshot list` has the sizes), and a \
+     working link to the leader. The transfer is retried automatically",
+)
+.on_demand(Duration::from_secs(300))
+.explained_by(&["disk_full", "dead_node"]);
 
 /// One sync of a whole large file would stall the log's syncs, and outlast the sender's timeout.
 const SYNC_EVERY_BYTES: u64 = 8 << 20;

@@ -98,7 +98,7 @@ async fn keep_measuring(components: &Components, probed_us: &Mutex<Option<u64>>)
         platform::pause(PERIOD).await;
         let storage = Arc::clone(&components.storage);
         let mut measuring = platform::blocking(move || {
-            retention::delete_freed_segment(&storage.wal);
+            retention::delete_freed_segments(&storage.wal);
             check_disk_space(&storage, reserve);
             let is_slow = *storage.problem.lock() == Some(DiskProblem::Slow);
             is_slow.then(|| probe(storage.directory.path())).flatten()

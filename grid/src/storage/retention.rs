@@ -112,13 +112,13 @@ impl Stagger {
     }
 }
 
-/// The wall-clock time when the age limit last forced a rotation of the WAL segment.
+/// When the age limit last forced a rotation of the WAL segment.
 #[derive(Debug, Default)]
 struct LastRotation(Option<Timestamp>);
 
 impl LastRotation {
     fn rotate_if_due(&mut self, wal: &Wal) {
-        let now = platform::wall_now();
+        let now = crate::time::now();
         let is_recent = |at| now.millis_since(at) < ROTATION_PERIOD_MS;
         if !self.0.is_some_and(is_recent) {
             wal.request_rotation();
@@ -170,6 +170,9 @@ pub(crate) async fn run(
         let mut last_rotation = LastRotation::default();
         let job = components.jobs.register(&CLEAN_UP);
         while job.next_round(PERIOD, &stop).await {
+            if components.grid_view.allows_leftovers() {
+                wal.allow_leftovers();
+            }
             let pinning = pinning_groups(components);
             for (partition, member) in components.replicas.all() {
                 let has_old = member.snapshots.expired_upto(age_cutoff_ms()) > 0;
@@ -207,10 +210,10 @@ fn is_short(wal: &Wal) -> bool {
     wal.free_space_level() > FreeSpaceLevel::Plenty
 }
 
-/// Deletes the segment that awaits reuse if it has reached the age limit, or if its space is needed. Blocking.
-pub(super) fn delete_freed_segment(wal: &Wal) {
+/// Deletes the segments that await reuse if they have reached the age limit, or if their space is needed. Blocking.
+pub(super) fn delete_freed_segments(wal: &Wal) {
     wal.delete_expired_freed(match is_short(wal) && wal.stats().spare_ready {
-        true => platform::wall_now(),
+        true => crate::time::now(),
         false => Timestamp::from_millis(age_cutoff_ms()),
     });
 }
@@ -224,9 +227,10 @@ fn snapshot_error(components: &Components) -> Option<String> {
     })
 }
 
-/// Files from before this time, in ms since the Unix epoch, have reached the age limit.
+/// Files from before this time, in ms since the Unix epoch, have reached the age limit. None has, without an agreed time.
 fn age_cutoff_ms() -> u64 {
-    platform::wall_now().as_millis().saturating_sub(AGE_MS_MAX)
+    let now = crate::time::if_agreed().unwrap_or_default();
+    now.as_millis().saturating_sub(AGE_MS_MAX)
 }
 
 impl RetentionPolicy {

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use crate::health::status::DamagedFile;
 use crate::jobs::{Job, JobSpec};
 use crate::node::replica_table::ReplicaTable;
-use crate::platform::{self, wall_now};
+use crate::platform;
 use crate::replica::member::RaftMember;
 use crate::snapshot::SnapshotCheck;
 use crate::storage::Storage;
@@ -79,7 +79,7 @@ impl Scrubber {
         }
         let mut status = self.storage.scrub.lock();
         status.passes += 1;
-        status.last_pass_at_ms = Some(wall_now().as_millis());
+        status.last_pass_at_ms = Some(crate::time::now_ms());
     }
 
     /// Waits for the next pass, and closes resolved findings meanwhile.
@@ -184,7 +184,7 @@ impl Scrubber {
         status.damaged.push(DamagedFile {
             file: file.to_owned(),
             what: what.to_owned(),
-            found_at_ms: wall_now().as_millis(),
+            found_at_ms: crate::time::now_ms(),
             repaired_at_ms: None,
         });
     }
@@ -198,7 +198,7 @@ impl Scrubber {
             .iter_mut()
             .filter(|found| found.repaired_at_ms.is_none() && !needed.contains(&found.file));
         for found in open {
-            found.repaired_at_ms = Some(wall_now().as_millis());
+            found.repaired_at_ms = Some(crate::time::now_ms());
             tracing::info!(file = found.file, "a damaged file is no longer needed");
         }
     }

@@ -7,9 +7,9 @@
 //! ```
 //!
 //! A segment is a 64 MiB file. A second thread zeroes it in advance, so that a sync changes no metadata and a rotation does not
-//! wait. Freed segments are zeroed and reused. Every segment begins with a checkpoint of all votes and purge marks, so an old
-//! segment can be freed even if it held a group's last vote. Truncating, purging and forgetting a whole group each append a
-//! record and delete nothing in place.
+//! wait. Freed segments are reused. A busy log does not zero them first, and ends each write with a marker that separates it from
+//! the *leftovers*. Every segment begins with a checkpoint of all votes and purge marks, so an old segment can be freed even if
+//! it held a group's last vote. Truncating, purging and forgetting a whole group each append a record and delete nothing in place.
 //!
 //! Invariants:
 //! * A callback reports success only after its record and all earlier records are synced.
@@ -436,7 +436,12 @@ impl Wal {
             .store(true, Ordering::Relaxed);
     }
 
-    /// Deletes the file of a freed segment if it has been waiting for reuse since before `before`. Blocking.
+    /// Lets segments be reused without zeroing. Builds before that format could not open the log afterwards.
+    pub(crate) fn allow_leftovers(&self) {
+        self.shared.allows_leftovers.store(true, Ordering::Relaxed);
+    }
+
+    /// Deletes the freed segments that have been waiting for reuse since before `before`, or are no longer needed. Blocking.
     pub(crate) fn delete_expired_freed(&self, before: Timestamp) {
         self.shared.spares.delete_expired_freed(before);
     }

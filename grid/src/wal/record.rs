@@ -7,10 +7,14 @@
 //! Little endian. `length` counts from `number` to the end of the body. The checksum covers the segment's salt, the length and
 //! those bytes. `number` is a sequence number without gaps across the whole log. `synced` is the highest number known to be
 //! synced when this record was encoded.
+//!
+//! In a segment with leftovers, `number` is stored XOR the salt. Recovery searches those leftovers for records, and users could
+//! otherwise fill them with false headers, each of which costs a checksum.
 
 use bytes::{Buf, BufMut, Bytes};
 
 use super::WalEntry;
+use super::segment::Header;
 
 /// The bytes before the body, including the length field.
 pub(super) const HEADER_BYTES: usize = 29;
@@ -31,6 +35,8 @@ pub(super) enum Kind {
     Checkpoint,
     /// This node no longer holds the group. The body replaces all earlier records of the group.
     Forget,
+    /// Follows each write to a segment with leftovers. It has the next record's number, and that record overwrites it.
+    End,
 }
 
 impl Kind {
@@ -44,6 +50,7 @@ impl Kind {
             Self::CheckpointWithoutFloors => 6,
             Self::Forget => 7,
             Self::Checkpoint => 8,
+            Self::End => 9,
         }
     }
 
@@ -57,6 +64,7 @@ impl Kind {
             6 => Self::CheckpointWithoutFloors,
             7 => Self::Forget,
             8 => Self::Checkpoint,
+            9 => Self::End,
             _ => return None,
         })
     }
@@ -85,6 +93,14 @@ fn checksum(salt: u64, covered: &[u8], length: u32) -> u32 {
     crc32c::crc32c_append(crc, covered)
 }
 
+fn number_mask(segment: &Header) -> u64 {
+    if segment.has_leftovers {
+        segment.salt
+    } else {
+        0
+    }
+}
+
 /// The size of a record with a body of `body_bytes`, including header and padding.
 pub(super) fn span(body_bytes: usize) -> usize {
     (HEADER_BYTES + body_bytes).next_multiple_of(ALIGNMENT)
@@ -92,7 +108,7 @@ pub(super) fn span(body_bytes: usize) -> usize {
 
 pub(super) fn encode(
     out: &mut Vec<u8>,
-    salt: u64,
+    segment: &Header,
     number: u64,
     synced: u64,
     (kind, group): (Kind, u32),
@@ -102,12 +118,12 @@ pub(super) fn encode(
     let length = (HEADER_BYTES - LENGTH_AND_CRC_BYTES + body.len()) as u32;
     out.put_u32_le(length);
     out.put_u32_le(0);
-    out.put_u64_le(number);
+    out.put_u64_le(number ^ number_mask(segment));
     out.put_u64_le(synced);
     out.put_u8(kind.code());
     out.put_u32_le(group);
     out.put_slice(body);
-    let crc = checksum(salt, &out[start + LENGTH_AND_CRC_BYTES..], length);
+    let crc = checksum(segment.salt, &out[start + LENGTH_AND_CRC_BYTES..], length);
     out[start + 4..start + 8].copy_from_slice(&crc.to_le_bytes());
     out.resize(start + span(body.len()), 0);
 }
@@ -123,7 +139,7 @@ pub(super) enum ParsedRecord<'a> {
 }
 
 /// Reads the record at the beginning of `bytes`.
-pub(super) fn read(bytes: &[u8], salt: u64) -> ParsedRecord<'_> {
+pub(super) fn read<'a>(bytes: &'a [u8], segment: &Header) -> ParsedRecord<'a> {
     if bytes.len() < HEADER_BYTES {
         return if bytes.iter().all(|byte| *byte == 0) {
             ParsedRecord::Unwritten
@@ -145,7 +161,7 @@ pub(super) fn read(bytes: &[u8], salt: u64) -> ParsedRecord<'_> {
     if end < HEADER_BYTES || end > bytes.len() {
         return ParsedRecord::Invalid;
     }
-    if checksum(salt, &bytes[LENGTH_AND_CRC_BYTES..end], length) != crc {
+    if checksum(segment.salt, &bytes[LENGTH_AND_CRC_BYTES..end], length) != crc {
         return ParsedRecord::Invalid;
     }
     let Some(kind) = Kind::from_code(kind) else {
@@ -157,7 +173,7 @@ pub(super) fn read(bytes: &[u8], salt: u64) -> ParsedRecord<'_> {
         return ParsedRecord::Invalid;
     }
     ParsedRecord::Record(Record {
-        number,
+        number: number ^ number_mask(segment),
         synced,
         kind,
         group,
@@ -182,13 +198,16 @@ pub(super) fn entry_bytes(entry: &WalEntry) -> usize {
 
 /// Whether `bytes` could start a record with a number greater than `number`. This cheap filter saves a search from computing a
 /// checksum at every offset.
-pub(super) fn may_be_after(mut bytes: &[u8], number: u64) -> bool {
+pub(super) fn may_be_after(mut bytes: &[u8], segment: &Header, number: u64) -> bool {
     if bytes.len() < HEADER_BYTES {
         return false;
     }
     let end = LENGTH_AND_CRC_BYTES + bytes.get_u32_le() as usize;
     bytes.advance(4);
-    let (found, synced) = (bytes.get_u64_le(), bytes.get_u64_le());
+    let (found, synced) = (
+        bytes.get_u64_le() ^ number_mask(segment),
+        bytes.get_u64_le(),
+    );
     // A segment holds fewer records than bytes.
     let numbers = number + 1..number.saturating_add(1 << 32);
     end >= HEADER_BYTES && numbers.contains(&found) && synced < found

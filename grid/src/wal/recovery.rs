@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
@@ -12,7 +12,7 @@ use super::manifest::Bounds;
 use super::read_ahead::ReadAhead;
 use super::record::{self, ALIGNMENT, Kind, ParsedRecord};
 use super::scan::{Buffers, FoundRecord, ScannedSegment};
-use super::segment::{HEADER_BYTES, Segment};
+use super::segment::{HEADER_BYTES, Header, Segment};
 use super::{RecoveredGroup, TornTail, WalError, WalOptions, checkpoint, manifest};
 use crate::platform::fs::{self, File, FileExt as _};
 
@@ -58,6 +58,7 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
         .map_err(io_error("read", &options.directory))?;
     let mut torn = None;
     let mut unused_segment = None;
+    let mut bad_end = None;
     for (number, path) in files {
         let corrupt = |what: &str| damage(&path, 0, what);
         if expected != Some(number) {
@@ -95,20 +96,14 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
                         .skip(HEADER_BYTES as usize)
                         .all(|byte| *byte == 0) =>
             {
+                bad_end.map_or(Ok(()), Err)?;
                 unused_segment = Some(path);
                 break;
             }
             Ok(None) => return Err(corrupt("the segment's header is missing")),
             Err(error) => return Err(error),
         };
-        let (grid_id, node_id) = (header.grid_id, header.node_id);
-        if (grid_id, node_id) != (options.grid_id, options.node_id) {
-            return Err(WalError::ForeignLog {
-                file: path,
-                grid_id,
-                node_id,
-            });
-        }
+        check_owner(options, &header, &path)?;
         let previous_number = header.first_number.checked_sub(1);
         let previous_number =
             previous_number.filter(|n| recovery.segments.is_empty() || *n == recovery.tail.number);
@@ -116,7 +111,9 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
             return Err(corrupt("the file has another segment's name"));
         }
         let Some(previous_number) = previous_number else {
-            return Err(corrupt("records are missing before this segment"));
+            return Err(
+                bad_end.unwrap_or_else(|| corrupt("records are missing before this segment"))
+            );
         };
         recovery.tail.number = previous_number;
         let segment = Arc::new(Segment {
@@ -124,10 +121,14 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
             file,
             header,
             bytes: bytes.len() as u64,
+            records: OnceLock::new(),
         });
         recovery.replay(&segment, &buffers)?;
-        if is_bad && !is_last {
-            return Err(damage(&segment.path, end, "a record fails its checksum"));
+        bad_end =
+            (is_bad && !is_last).then(|| damage(&segment.path, end, "a record fails its checksum"));
+        // With leftovers, only the next header shows whether a record is lost, or just the end marker.
+        if let Some(error) = bad_end.take_if(|_| !header.has_leftovers) {
+            return Err(error);
         }
         if is_last {
             torn = recovery.find_torn(&segment, bytes, end)?;
@@ -141,6 +142,18 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
     recovery.check_complete()?;
     recovery.repair_and_sync(options, torn, unused_segment.as_deref())?;
     Ok(recovery)
+}
+
+fn check_owner(options: &WalOptions, header: &Header, file: &Path) -> Result<(), WalError> {
+    let (grid_id, node_id) = (header.grid_id, header.node_id);
+    match (grid_id, node_id) == (options.grid_id, options.node_id) {
+        true => Ok(()),
+        false => Err(WalError::ForeignLog {
+            file: file.to_owned(),
+            grid_id,
+            node_id,
+        }),
+    }
 }
 
 fn damage(file: &Path, offset: usize, what: &str) -> WalError {
@@ -226,16 +239,28 @@ impl Recovery {
         };
         // If a later record shows that this one had already been synced, this is corruption and not a torn write.
         let missing = self.tail.number + 1;
+        let (header, mut found_upto) = (&segment.header, 0);
         for at in (ALIGNMENT..=last).step_by(ALIGNMENT) {
-            if record::may_be_after(&rest[at..], missing)
-                && let ParsedRecord::Record(later) = record::read(&rest[at..], segment.header.salt)
-                && later.synced >= missing
+            if record::may_be_after(&rest[at..], header, missing)
+                && let ParsedRecord::Record(later) = record::read(&rest[at..], header)
             {
-                let what = format!("record {missing} fails its checksum, and later ones follow");
-                return Err(damage(&segment.path, offset, &what));
+                if later.synced >= missing {
+                    let what =
+                        format!("record {missing} fails its checksum, and later ones follow");
+                    return Err(damage(&segment.path, offset, &what));
+                }
+                found_upto = at + later.span;
             }
         }
-        let (offset, bytes) = (offset as u64, last as u64 + 1);
+        let bytes = match record::read(rest, header) {
+            _ if !header.has_leftovers => last + 1,
+            ParsedRecord::Record(first) if first.kind == Kind::End && found_upto == 0 => {
+                return Ok(None);
+            }
+            // Only a valid record can be told from leftovers.
+            _ => found_upto.max(ALIGNMENT),
+        };
+        let (offset, bytes) = (offset as u64, bytes as u64);
         Ok(Some(TornTail {
             file: segment.path.clone(),
             offset,
@@ -279,7 +304,11 @@ impl Recovery {
             fs::remove_file(path).map_err(io_error("remove", path))?;
         }
         if let (Some(torn), Some((segment, _))) = (&torn, &self.tail.segment) {
-            let zeros = vec![0; torn.bytes as usize];
+            let bytes = match segment.header.has_leftovers {
+                true => segment.bytes - torn.offset,
+                false => torn.bytes,
+            };
+            let zeros = vec![0; bytes as usize];
             let path = &segment.path;
             segment
                 .file
@@ -347,6 +376,7 @@ impl Recovery {
                 };
                 self.entries.remove(&found.group);
             }
+            Kind::End => return None,
             Kind::Checkpoint | Kind::CheckpointWithoutFloors => {
                 let has_floors = found.kind == Kind::Checkpoint;
                 self.groups = checkpoint::decode(body, has_floors)?;

@@ -52,7 +52,7 @@ pub(super) struct ScannedSegment {
     pub(super) buffers: Buffers,
     /// The first offset without a valid record.
     pub(super) end: usize,
-    /// Whether `end` holds an invalid record rather than zeros.
+    /// Whether `end` holds an invalid record rather than zeros or an end marker.
     pub(super) is_bad: bool,
 }
 
@@ -72,7 +72,8 @@ pub(super) fn scan(
     let mut is_bad = false;
     if let Ok(Some(header)) = &header {
         while end < buffers.bytes.len() {
-            match record::read(&buffers.bytes[end..], header.salt) {
+            match record::read(&buffers.bytes[end..], header) {
+                ParsedRecord::Record(found) if found.kind == Kind::End => break,
                 ParsedRecord::Record(found) => {
                     let is_entries = found.kind == Kind::Entries;
                     buffers.records.push(FoundRecord {

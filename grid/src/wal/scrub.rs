@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::WalError;
 use super::error::io_error;
-use super::record::{self, ParsedRecord};
+use super::record::{self, Kind, ParsedRecord};
 use super::segment::{HEADER_BYTES, Header, Segment};
 use crate::platform::fs::{self, File, FileExt as _};
 
@@ -100,8 +100,10 @@ impl SegmentCheck {
         read.map_err(io_error("read", &self.target.segment.path))?;
         let mut at = 0;
         while self.number < self.target.last_number {
-            match record::read(&block[at..], self.target.segment.header.salt) {
-                ParsedRecord::Record(found) if found.number == self.number + 1 => {
+            match record::read(&block[at..], &self.target.segment.header) {
+                ParsedRecord::Record(found)
+                    if found.number == self.number + 1 && found.kind != Kind::End =>
+                {
                     self.number = found.number;
                     at += found.span;
                 }

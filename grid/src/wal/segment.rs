@@ -2,18 +2,22 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use bytes::{Buf, BufMut, Bytes};
 
 use super::locations::RecordLocation;
-use super::record::{self, ParsedRecord};
+use super::record::{self, Kind, ParsedRecord};
+use super::zeros::{Leftovers, SpareFile};
 use super::{WalEntry, WalError, WalOptions};
 use crate::platform::fs::{self, File, FileExt as _};
 use crate::platform::random;
 
 const MAGIC: &[u8; 8] = b"SGWAL\r\n\0";
-/// The format version that this build writes. It also reads older versions. Version 2 added checkpoints with floors.
-pub(super) const FORMAT: u32 = 2;
+/// The newest format version, which allows leftovers. This build also reads older versions.
+pub(super) const FORMAT: u32 = 3;
+/// The version of a segment without leftovers, which earlier builds can read. It added checkpoints with floors.
+const FORMAT_ZEROED: u32 = 2;
 /// The offset of the first record.
 pub(super) const HEADER_BYTES: u64 = 64;
 
@@ -26,13 +30,19 @@ pub(super) struct Header {
     pub(super) salt: u64,
     /// The number of the segment's first record.
     pub(super) first_number: u64,
+    /// Whether bytes of the file's previous use follow the records, in place of zeros.
+    pub(super) has_leftovers: bool,
 }
 
 impl Header {
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(HEADER_BYTES as usize);
         bytes.put_slice(MAGIC);
-        bytes.put_u32_le(FORMAT);
+        bytes.put_u32_le(if self.has_leftovers {
+            FORMAT
+        } else {
+            FORMAT_ZEROED
+        });
         bytes.put_u128_le(self.grid_id);
         bytes.put_u64_le(self.node_id);
         bytes.put_u64_le(self.segment);
@@ -80,6 +90,7 @@ impl Header {
             segment: fields.get_u64_le(),
             salt: fields.get_u64_le(),
             first_number: fields.get_u64_le(),
+            has_leftovers: found > FORMAT_ZEROED,
         }))
     }
 }
@@ -90,6 +101,8 @@ pub(super) struct Segment {
     pub(super) file: File,
     pub(super) header: Header,
     pub(super) bytes: u64,
+    /// Set when the writer leaves a segment that it has also begun.
+    pub(super) records: OnceLock<Leftovers>,
 }
 
 impl Segment {
@@ -107,14 +120,14 @@ impl Segment {
         u64::from_str_radix(digits, 16).ok()
     }
 
-    /// Turns a zeroed spare file into the next segment. The file is renamed only after its header is synced.
+    /// Turns a spare file into the next segment. The file is renamed only after its header is synced.
     pub(super) fn create(
         options: &WalOptions,
-        spare: &Path,
+        spare: &SpareFile,
         segment: u64,
         first_number: u64,
     ) -> io::Result<Self> {
-        let file = File::options().read(true).write(true).open(spare)?;
+        let file = File::options().read(true).write(true).open(&spare.path)?;
         let mut salt = [0; 8];
         random::fill(&mut salt).map_err(|error| io::Error::other(error.to_string()))?;
         let header = Header {
@@ -123,17 +136,23 @@ impl Segment {
             segment,
             salt: u64::from_le_bytes(salt),
             first_number,
+            has_leftovers: spare.leftovers.is_some(),
         };
-        file.write_all_at(&header.encode(), 0)?;
+        let mut start = header.encode();
+        if header.has_leftovers {
+            record::encode(&mut start, &header, first_number, 0, (Kind::End, 0), &[]);
+        }
+        file.write_all_at(&start, 0)?;
         file.sync_all()?;
         let path = Self::path(&options.directory, segment);
-        fs::rename(spare, &path)?;
+        fs::rename(&spare.path, &path)?;
         File::open(&options.directory)?.sync_all()?;
         Ok(Self {
             path,
             file,
             header,
             bytes: options.segment_bytes,
+            records: OnceLock::new(),
         })
     }
 
@@ -154,7 +173,7 @@ impl Segment {
                 what: format!("cannot read {}", self.path.display()),
                 source,
             })?;
-        let ParsedRecord::Record(found) = record::read(&bytes, self.header.salt) else {
+        let ParsedRecord::Record(found) = record::read(&bytes, &self.header) else {
             return Err(corrupt("a record fails its checksum"));
         };
         let body = Bytes::copy_from_slice(found.body);

@@ -66,6 +66,7 @@ pub(super) struct Shared {
     pub(super) synced_number: AtomicU64,
     /// Set to request a rotation before the active segment is full.
     pub(super) rotation_requested: AtomicBool,
+    pub(super) allows_leftovers: AtomicBool,
     /// The newest segment that was found corrupt, or 0 if there is none.
     pub(super) newest_corrupt: AtomicU64,
 }
@@ -90,6 +91,7 @@ impl Shared {
             times: Mutex::new(SyncTimes::new(monotonic_now())),
             synced_number: AtomicU64::new(0),
             rotation_requested: AtomicBool::new(false),
+            allows_leftovers: AtomicBool::new(false),
             newest_corrupt: AtomicU64::new(0),
         }
     }

@@ -9,10 +9,7 @@ use std::time::Duration;
 use grid_core::Timestamp;
 
 use super::WalOptions;
-use super::zeros::{
-    check_room, fill_with_zeros, free, no_room, remove, remove_left_over, remove_part, spare_path,
-    take_freed,
-};
+use super::zeros::{Leftovers, SpareFile, free, make_spare, no_room, remove, remove_left_over};
 
 /// State shared by the writer and the log.
 #[derive(Debug, Default)]
@@ -48,8 +45,8 @@ pub(super) struct Spares {
     directory: PathBuf,
     bytes: u64,
     keep_free_bytes: u64,
-    freed: Option<PathBuf>,
-    ready: Option<PathBuf>,
+    freed: Option<SpareFile>,
+    ready: Option<SpareFile>,
     made: u64,
 }
 
@@ -74,7 +71,7 @@ impl Spares {
     pub(super) fn prepare(&mut self) {
         if self.ready.is_none() {
             match self.make() {
-                Ok(path) => self.ready = Some(path),
+                Ok(spare) => self.ready = Some(spare),
                 Err(error) => tracing::error!(%error, "no room for the next segment of the log"),
             }
         }
@@ -82,31 +79,26 @@ impl Spares {
         self.state.is_ready.store(is_ready, Ordering::Relaxed);
     }
 
-    fn make(&mut self) -> io::Result<PathBuf> {
-        let path = spare_path(&self.directory, self.made);
-        let begun = match self.freed.take() {
-            Some(freed) => take_freed(&self.directory, &freed, &path),
-            None => check_room(&self.directory, self.bytes + self.keep_free_bytes),
-        };
-        let made = begun.and_then(|()| fill_with_zeros(&path, self.bytes, &AtomicBool::new(false)));
-        if let Err(error) = made {
-            remove_part(&path);
-            return Err(error);
-        }
+    fn make(&mut self) -> io::Result<SpareFile> {
+        let (name, sizes) = (
+            (&*self.directory, self.made),
+            (self.bytes, self.bytes + self.keep_free_bytes),
+        );
+        let spare = make_spare(name, sizes, self.freed.take(), &AtomicBool::new(false))?;
         self.made += 1;
-        Ok(path)
+        Ok(spare)
     }
 
     /// Takes the spare and creates the next one.
-    pub(super) fn take(&mut self) -> io::Result<PathBuf> {
+    pub(super) fn take(&mut self) -> io::Result<SpareFile> {
         self.prepare();
-        let path = self.ready.take();
+        let spare = self.ready.take();
         self.prepare();
-        path.ok_or_else(no_room)
+        spare.ok_or_else(no_room)
     }
 
     /// The same as [`Self::take`], since this version never waits.
-    pub(super) fn take_within(&mut self, _timeout: Duration) -> io::Result<PathBuf> {
+    pub(super) fn take_within(&mut self, _timeout: Duration) -> io::Result<SpareFile> {
         self.take()
     }
 
@@ -117,14 +109,14 @@ impl Spares {
     }
 
     /// Keeps the file of a freed segment for reuse, or deletes it if another one is already kept.
-    pub(super) fn recycle(&mut self, segment: &Path) {
-        let Some(freed) = free(segment) else {
+    pub(super) fn recycle(&mut self, segment: &Path, leftovers: Option<Leftovers>) {
+        let Some(path) = free(segment) else {
             return;
         };
         if self.freed.is_none() {
-            self.freed = Some(freed);
+            self.freed = Some(SpareFile { path, leftovers });
         } else {
-            remove(&freed);
+            remove(&path);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod damage;
 mod disks;
+mod leftovers;
 mod model;
 mod use_cases;
 
@@ -34,6 +35,13 @@ fn options(directory: &Path) -> WalOptions {
 
 fn open(directory: &Path) -> (Wal, Recovered) {
     Wal::open(options(directory)).expect("a sound log opens")
+}
+
+fn patch(directory: &Path, segment: u64, change: impl FnOnce(&mut Vec<u8>)) {
+    let path = segment_path(directory, segment);
+    let mut bytes = std::fs::read(&path).expect("a segment");
+    change(&mut bytes);
+    std::fs::write(&path, bytes).expect("written");
 }
 
 fn entry(index: u64, payload_bytes: usize) -> WalEntry {
@@ -109,7 +117,9 @@ fn records(directory: &Path, segment: u64) -> Vec<(u64, usize, usize)> {
         .expect("a header");
     let mut offset = super::segment::HEADER_BYTES as usize;
     let mut records = Vec::new();
-    while let record::ParsedRecord::Record(found) = record::read(&bytes[offset..], header.salt) {
+    while let record::ParsedRecord::Record(found) = record::read(&bytes[offset..], &header)
+        && found.kind != record::Kind::End
+    {
         records.push((found.number, offset, found.span));
         offset += found.span;
     }

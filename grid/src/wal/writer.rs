@@ -10,7 +10,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
@@ -41,6 +41,8 @@ pub(super) struct Writer {
     shared: Arc<Shared>,
     groups: BTreeMap<u32, RecoveredGroup>,
     active: Arc<Segment>,
+    /// `None` if an earlier run has begun it.
+    active_since: Option<Instant>,
     /// The offset of the next batch in the active segment.
     offset: u64,
     number: u64,
@@ -74,6 +76,7 @@ impl Writer {
         let state = Arc::clone(&shared.spares);
         let mut spares = Spares::start(&options, state).map_err(io("cannot prepare segments"))?;
         let number = tail.number;
+        let active_since = tail.segment.is_none().then(monotonic_now);
         let (active, offset) = match tail.segment {
             Some(found) => found,
             None => {
@@ -100,6 +103,7 @@ impl Writer {
             shared,
             groups,
             active,
+            active_since,
             offset,
             number,
             synced: number,
@@ -280,7 +284,11 @@ impl Writer {
                 self.shared.index.lock().forget(group);
                 self.shared.pins.lock().forget(group);
             }
-            Kind::Vote | Kind::Committed | Kind::Checkpoint | Kind::CheckpointWithoutFloors => {}
+            Kind::Vote
+            | Kind::Committed
+            | Kind::Checkpoint
+            | Kind::CheckpointWithoutFloors
+            | Kind::End => {}
         }
         self.append_record(operation.kind, group, &operation.body);
         Ok(())
@@ -288,10 +296,9 @@ impl Writer {
 
     fn append_record(&mut self, kind: Kind, group: u32, body: &[u8]) {
         self.number += 1;
-        let salt = self.active.header.salt;
         record::encode(
             &mut self.batch,
-            salt,
+            &self.active.header,
             self.number,
             self.synced,
             (kind, group),
@@ -318,7 +325,8 @@ impl Writer {
             | Kind::TruncateAfter
             | Kind::Checkpoint
             | Kind::CheckpointWithoutFloors
-            | Kind::Forget => {}
+            | Kind::Forget
+            | Kind::End => {}
         }
     }
 
@@ -326,6 +334,7 @@ impl Writer {
     fn flush(&mut self, sync: bool) -> io::Result<()> {
         if !self.batch.is_empty() {
             let encoded_bytes = self.batch.len();
+            self.mark_end();
             self.fill_page();
             self.write_batch()?;
             self.offset += encoded_bytes as u64;
@@ -356,8 +365,24 @@ impl Writer {
         Ok(())
     }
 
-    /// Pads the batch with zeros to the end of the page, so that the kernel need not read the page before writing it. The segment
-    /// already holds zeros there. The next batch overwrites the padding.
+    /// Separates the batch from leftovers. Without room for the marker, the padding reaches the segment's end.
+    fn mark_end(&mut self) {
+        let end = self.offset + (self.batch.len() + record::span(0)) as u64;
+        let header = &self.active.header;
+        if header.has_leftovers && end <= self.active.bytes {
+            record::encode(
+                &mut self.batch,
+                header,
+                self.number + 1,
+                self.synced,
+                (Kind::End, 0),
+                &[],
+            );
+        }
+    }
+
+    /// Pads the batch with zeros to the end of the page, so that the kernel need not read the page before writing it. The next
+    /// batch overwrites the padding.
     fn fill_page(&mut self) {
         let end = self.offset + self.batch.len() as u64;
         let page_end = end.next_multiple_of(PAGE_BYTES).min(self.active.bytes);

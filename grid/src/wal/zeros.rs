@@ -1,16 +1,74 @@
 //! Names, zeroes, frees and reuses the files that become segments.
 
-use std::io::{self, Write};
+use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
-use crate::platform::fs::{self, File};
+use crate::platform::fs::{self, File, FileExt as _};
+use crate::platform::monotonic_now;
 
 const SPARE_EXTENSION: &str = "spare";
 const FREED_EXTENSION: &str = "free";
+/// A file is zeroed unless it is reused within this time after its first record. So erased data stays hardly longer on the disk, and
+/// only a busy log, for which zeroing is costly, has leftovers.
+const LEFTOVERS_AGE_MAX: Duration = Duration::from_secs(300);
+
+/// The records that a freed segment leaves in its file.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Leftovers {
+    /// Their end. Older leftovers may follow, which must not survive a second reuse.
+    pub(super) bytes: u64,
+    pub(super) expires_at: Instant,
+}
+
+impl Leftovers {
+    pub(super) fn new(bytes: u64, written_since: Instant) -> Self {
+        Self {
+            bytes,
+            expires_at: written_since + LEFTOVERS_AGE_MAX,
+        }
+    }
+
+    pub(super) fn has_expired(self) -> bool {
+        self.expires_at <= monotonic_now()
+    }
+}
+
+/// A freed segment or a spare.
+#[derive(Debug)]
+pub(super) struct SpareFile {
+    pub(super) path: PathBuf,
+    /// What need not be zeroed.
+    pub(super) leftovers: Option<Leftovers>,
+}
+
+/// Creates the spare with this number, from a freed segment if there is one. `room` is the free space that a new file needs.
+pub(super) fn make_spare(
+    (directory, number): (&Path, u64),
+    (bytes, room): (u64, u64),
+    freed: Option<SpareFile>,
+    stop: &AtomicBool,
+) -> io::Result<SpareFile> {
+    let path = spare_path(directory, number);
+    let leftovers = freed
+        .as_ref()
+        .and_then(|freed| freed.leftovers)
+        .filter(|it| !it.has_expired());
+    let begun = match freed {
+        Some(freed) => take_freed(directory, &freed.path, &path),
+        None => check_room(directory, room),
+    };
+    let start = leftovers.map_or(0, |it| it.bytes);
+    begun
+        .and_then(|()| fill_with_zeros(&path, start..bytes, stop))
+        .inspect_err(|_| remove_part(&path))?;
+    Ok(SpareFile { path, leftovers })
+}
 
 /// The path of a spare. Each spare has a unique number.
-pub(super) fn spare_path(directory: &Path, number: u64) -> PathBuf {
+fn spare_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{number}.{SPARE_EXTENSION}"))
 }
 
@@ -46,7 +104,7 @@ pub(super) fn remove(path: &Path) {
 }
 
 /// Removes the partial file of a spare that could not be created, if there is one.
-pub(super) fn remove_part(path: &Path) {
+fn remove_part(path: &Path) {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             tracing::warn!(%error, file = %path.display(), "cannot remove a partial segment");
@@ -64,42 +122,40 @@ pub(super) fn no_room() -> io::Error {
 }
 
 /// Fails early if the disk is known to have less than `bytes` free.
-pub(super) fn check_room(directory: &Path, bytes: u64) -> io::Result<()> {
+fn check_room(directory: &Path, bytes: u64) -> io::Result<()> {
     match fs::disk_space(directory) {
         Some(room) if room.free_bytes < bytes => Err(no_room()),
         _ => Ok(()),
     }
 }
 
-/// Renames a freed segment to a spare. Syncs the directory before the file is zeroed, so that after a crash the segment cannot
+/// Renames a freed segment to a spare. Syncs the directory before the file is overwritten, so that after a crash the segment cannot
 /// reappear under its old name without its records.
-pub(super) fn take_freed(directory: &Path, freed: &Path, spare: &Path) -> io::Result<()> {
+fn take_freed(directory: &Path, freed: &Path, spare: &Path) -> io::Result<()> {
     fs::rename(freed, spare)?;
     File::open(directory)?.sync_all()
 }
 
-/// Fills a file with zeros up to `bytes` and syncs it.
-pub(super) fn fill_with_zeros(path: &Path, bytes: u64, stop: &AtomicBool) -> io::Result<()> {
+/// Zeroes a file's end, which is `range`, and syncs it.
+fn fill_with_zeros(path: &Path, range: Range<u64>, stop: &AtomicBool) -> io::Result<()> {
     const BLOCK_BYTES: usize = 1 << 20;
-    let mut file = File::options()
+    let file = File::options()
         .write(true)
         .create(true)
         .truncate(false)
         .open(path)?;
-    let block = vec![0; BLOCK_BYTES.min(bytes as usize)];
-    let mut left = bytes;
-    while left > 0 {
+    let block = vec![0; BLOCK_BYTES.min(range.end.saturating_sub(range.start) as usize)];
+    for offset in range.clone().step_by(BLOCK_BYTES) {
         if stop.load(Ordering::Relaxed) {
             return Err(io::ErrorKind::Interrupted.into());
         }
-        let part = left.min(BLOCK_BYTES as u64) as usize;
-        file.write_all(&block[..part])?;
+        let part = block.len().min((range.end - offset) as usize);
+        file.write_all_at(&block[..part], offset)?;
         // Sync each block: one sync of the whole file would stall the WAL's own syncs.
         file.sync_data()?;
-        left -= part as u64;
     }
     // Linux caches these large writes in large folios, and each later small write or sync would walk a whole folio.
     fs::evict_page_cache(&file);
-    file.set_len(bytes)?;
+    file.set_len(range.end)?;
     file.sync_all()
 }

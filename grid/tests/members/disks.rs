@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use grid::{Read, StartError};
+use grid::{GridError, Read, StartError};
 use grid_config::NodeSettings;
 use grid_core::PartitionId;
 
@@ -33,9 +33,14 @@ async fn a_wiped_founder_of_a_grid_of_one_does_not_elect_itself() {
     let first = cluster.client(1);
     // In all entries written before the second node joins, the first node is the only voter.
     for piece in 0..FILLING_MIB {
-        let fill = request(piece + 1, Command::Fill("-".repeat(1 << 20)));
-        let filled = first.execute(P0, fill, far_deadline()).await;
-        filled.expect("there is room");
+        let fill = || request(piece + 1, Command::Fill("-".repeat(1 << 20)));
+        // A log rejects commands until its next segment is ready, which takes a while on a busy disk.
+        let deadline = far_deadline();
+        while let Err(error) = first.execute(P0, fill(), deadline).await {
+            let is_retryable = matches!(error, GridError::Overloaded { .. });
+            assert!(is_retryable && Instant::now() < deadline, "{error:?}");
+            tokio::task::yield_now().await;
+        }
     }
     cluster.join(2).await;
     cluster.join(3).await;
@@ -187,7 +192,7 @@ async fn a_replica_that_is_behind_the_database_accepts_no_commands() {
         client.status().replicas[0].missing_until == Some(database_index)
     })
     .await;
-    let short = std::time::Instant::now() + Duration::from_millis(500);
+    let short = Instant::now() + Duration::from_millis(500);
     let refused = client.execute(P0, request(3, Command::Add(1)), short).await;
     assert!(refused.is_err(), "{refused:?}");
 }

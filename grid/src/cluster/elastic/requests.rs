@@ -30,7 +30,7 @@ use crate::error::GridError;
 use crate::leadership::balance::View;
 use crate::leadership::transfers;
 use crate::node::components::Components;
-use crate::platform::{monotonic_now, remaining, since, wall_now, whole_ms};
+use crate::platform::{monotonic_now, remaining, since, whole_ms};
 use crate::transport::Replier;
 
 /// Timeout of one request to the meta leader.
@@ -222,7 +222,7 @@ fn set_scaling(
     }
     if policy.scaling.enabled && !settings.enabled {
         policy.record(ScaleEvent {
-            at: wall_now(),
+            at: crate::time::now(),
             target: ScaleTarget {
                 nodes: map.eligible().len() as u32,
                 gateways: load.gateways,
@@ -244,7 +244,7 @@ async fn decide_halt(
     let reports = client
         .cluster_status(monotonic_now() + 2 * STATUS_WAIT)
         .await;
-    let decided = decide(policy, request, &reports, wall_now());
+    let decided = decide(policy, request, &reports, crate::time::now());
     decided
         .map(Response::Decided)
         .map_err(|mistake| Rejection::Policy { mistake })

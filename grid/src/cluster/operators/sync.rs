@@ -20,7 +20,7 @@ use crate::error::GridError;
 use crate::jobs::{Job, JobSpec};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
-use crate::platform::{self, remaining, wall_now};
+use crate::platform::{self, remaining};
 use crate::service::wire::{reply_with, spawn_decoded};
 use crate::transport::Replier;
 
@@ -76,7 +76,7 @@ impl NodeClient {
         }
         let command = MapCommand::ChangeOperators {
             change,
-            at: wall_now(),
+            at: crate::time::now(),
         };
         let serial = match execute_meta(components, &command, deadline).await? {
             Ok(serial) => serial,

@@ -298,6 +298,8 @@ pub(crate) mod fs {
         }
     }
 
+    pub(crate) fn date_by_grid_time(_path: &Path) {}
+
     /// Always `None`: simulated files have no modification time.
     pub(crate) fn modified_ms(_path: &Path) -> Option<u64> {
         None

@@ -53,6 +53,12 @@ impl ReplicaState {
         })
     }
 
+    /// The state's applied index. `None` if the replica is out of service, or is applying an entry.
+    pub(crate) fn settled_index(&self) -> Option<u64> {
+        let state = self.state.try_read()?;
+        self.is_in_service().then(|| state.applied_index())
+    }
+
     /// Records where the log ended at the start, for [`Halt::is_replay`]. The stored commit index may lag behind what was applied.
     pub(crate) fn note_log_at_start(&self, index: u64) {
         let halt = self.halts.record().halt.filter(|halt| !halt.is_replay);

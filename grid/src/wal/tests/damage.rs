@@ -7,13 +7,6 @@ use super::super::segment::{FORMAT, HEADER_BYTES, Header};
 use super::super::{Recovered, TornTail, Wal, WalError};
 use super::*;
 
-fn patch(directory: &Path, segment: u64, change: impl FnOnce(&mut Vec<u8>)) {
-    let path = segment_path(directory, segment);
-    let mut bytes = fs::read(&path).expect("a segment");
-    change(&mut bytes);
-    fs::write(&path, bytes).expect("written");
-}
-
 fn filled(segments: u64) -> tempfile::TempDir {
     let directory = tempfile::tempdir().expect("a directory");
     let (wal, _) = open(directory.path());
@@ -49,7 +42,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
     let body = |range| record::encode_entries(&entries(range, 30));
     encode(
         &mut batch,
-        header.salt,
+        &header,
         number + 1,
         number,
         (Kind::Entries, 1),
@@ -57,7 +50,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
     );
     encode(
         &mut batch,
-        header.salt,
+        &header,
         number + 2,
         number,
         (Kind::Vote, 1),
@@ -65,7 +58,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
     );
     encode(
         &mut batch,
-        header.salt,
+        &header,
         number + 3,
         number,
         (Kind::Entries, 1),
@@ -153,6 +146,7 @@ fn a_stop_at_any_moment_of_a_rotation_loses_nothing() {
         segment: 2,
         salt: 9,
         first_number: 0,
+        has_leftovers: false,
     };
     let first_number = records(directory.path(), 1).last().expect("records").0 + 1;
     let header = Header {

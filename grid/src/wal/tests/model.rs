@@ -34,6 +34,7 @@ enum Step {
         group: u32,
         committed: u8,
     },
+    AllowLeftovers,
     Reopen,
 }
 
@@ -48,6 +49,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => (group.clone(), any::<u8>()).prop_map(|(group, vote)| Step::Vote { group, vote }),
         1 => (group, any::<u8>())
             .prop_map(|(group, committed)| Step::Committed { group, committed }),
+        3 => Just(Step::AllowLeftovers),
         1 => Just(Step::Reopen),
     ]
 }
@@ -169,6 +171,7 @@ impl Run {
                     .expect("open")
                     .save_committed(group, committed);
             }
+            Step::AllowLeftovers => self.wal.as_ref().expect("open").allow_leftovers(),
             Step::Reopen => self.reopen(),
         }
         self.check();

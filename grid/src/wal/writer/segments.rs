@@ -1,17 +1,18 @@
 //! Rotates to the next segment, and frees the segments that are no longer needed.
 
 use std::io;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::Writer;
+use crate::platform::monotonic_now;
 use crate::wal::checkpoint;
 use crate::wal::free_space::FreeSpaceLevel;
 use crate::wal::options::WalOptions;
 use crate::wal::record::{self, Kind};
 use crate::wal::segment::{HEADER_BYTES, Segment};
 use crate::wal::shared::Shared;
+use crate::wal::zeros::{Leftovers, SpareFile};
 
 impl Writer {
     pub(super) fn rotate_if_requested(&mut self) -> io::Result<()> {
@@ -46,6 +47,11 @@ impl Writer {
             self.shared.free_space.set_left_in_segment(room);
         }
         let spare = self.spares.take()?;
+        if let Some(since) = self.active_since.replace(monotonic_now()) {
+            self.active
+                .records
+                .get_or_init(|| Leftovers::new(self.offset, since));
+        }
         self.active = open_next(&self.options, &self.shared, &spare, next, self.number + 1)?;
         self.manifest.set_newest(next, self.active.bytes)?;
         self.offset = HEADER_BYTES;
@@ -72,18 +78,16 @@ impl Writer {
         }
         self.flush(true)?;
         self.manifest.set_oldest(oldest)?;
-        let freed: Vec<PathBuf> = {
+        let freed = {
             let mut segments = self.shared.segments.lock();
             let retained = segments.split_off(&oldest);
-            let freed = std::mem::replace(&mut *segments, retained);
-            freed
-                .into_values()
-                .map(|segment| segment.path.clone())
-                .collect()
+            std::mem::replace(&mut *segments, retained)
         };
+        let allows_leftovers = self.shared.allows_leftovers.load(Ordering::Relaxed);
         // Oldest first: a crash in between must not leave a gap.
-        for path in freed {
-            self.spares.recycle(&path);
+        for segment in freed.into_values() {
+            let leftovers = segment.records.get().copied().filter(|_| allows_leftovers);
+            self.spares.recycle(&segment.path, leftovers);
         }
         Ok(())
     }
@@ -92,7 +96,7 @@ impl Writer {
 pub(super) fn open_next(
     options: &WalOptions,
     shared: &Shared,
-    spare: &Path,
+    spare: &SpareFile,
     segment: u64,
     first_number: u64,
 ) -> io::Result<Arc<Segment>> {
