@@ -1,6 +1,6 @@
 //! Gateway addresses.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use crate::tls::{BadCertificate, Roots};
 
@@ -9,11 +9,13 @@ use crate::tls::{BadCertificate, Roots};
 #[error("{0}: a gateway's address begins with http://, https://, ws:// or wss://")]
 pub struct BadAddress(pub String);
 
-/// The gateways of one grid. Each of them can serve any request.
+/// The gateways of one grid, and of its second site. Each of them can serve any request.
 #[derive(Clone, Debug)]
 pub struct Gateways {
     addresses: Vec<Address>,
     roots: Roots,
+    /// Clones share it, so that all connections keep to one lineage.
+    lineage: Arc<OnceLock<String>>,
 }
 
 #[derive(Clone, Debug)]
@@ -57,6 +59,7 @@ impl Gateways {
         Ok(Self {
             addresses,
             roots: Roots::System,
+            lineage: Arc::default(),
         })
     }
 
@@ -71,6 +74,19 @@ impl Gateways {
     pub fn with_tls_config(self, config: Arc<rustls::ClientConfig>) -> Self {
         let roots = Roots::Own(config);
         Self { roots, ..self }
+    }
+
+    /// Uses only the grid of this lineage, as `/health?lineage` names it, and those restored from it. With several addresses, the
+    /// default is the first lineage that a client meets.
+    #[must_use]
+    pub fn with_lineage(self, lineage: impl Into<String>) -> Self {
+        let lineage = Arc::new(OnceLock::from(lineage.into()));
+        Self { lineage, ..self }
+    }
+
+    /// The lineage to demand, and the place to store the first one; `None` if any grid will do.
+    pub(crate) fn lineage(&self) -> Option<&OnceLock<String>> {
+        Some(&*self.lineage).filter(|lineage| self.count() > 1 || lineage.get().is_some())
     }
 
     /// The host and port of the gateway at index `number`, modulo the number of gateways.

@@ -63,6 +63,10 @@ impl Identity {
         })))
     }
 
+    pub(crate) const fn has_source(&self) -> bool {
+        matches!(self.0, Kind::Source(_))
+    }
+
     /// Lets clones call the token source only one at a time, because a refresh token may work only once.
     pub(crate) fn serialised(self) -> Self {
         let Kind::Source(source) = &self.0 else {

@@ -1,6 +1,7 @@
 //! A single WebSocket to a gateway. Its buffers are small, because a program may open thousands.
 
 use std::collections::VecDeque;
+use std::sync::OnceLock;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use std::{fmt, io};
@@ -22,6 +23,7 @@ use crate::tls::{self, Roots};
 /// The WebSocket subprotocol, which includes the protocol version.
 pub const SUBPROTOCOL: &str = "grid.v1.json";
 pub(crate) const BUFFER_BYTES: usize = 4 << 10;
+const LINEAGE_HEADER: &str = "grid-lineage";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection failure. A new connection may succeed.
@@ -123,13 +125,13 @@ impl Socket {
         tls: Option<&Roots>,
         credentials: Credentials<'_>,
     ) -> Result<Self, SocketError> {
-        Self::connect_buffered(authority, tls, credentials, BUFFER_BYTES).await
+        Self::connect_buffered(authority, tls, (credentials, None), BUFFER_BYTES).await
     }
 
     pub(crate) async fn connect_buffered(
         authority: &str,
         tls: Option<&Roots>,
-        credentials: Credentials<'_>,
+        credentials: (Credentials<'_>, Option<&OnceLock<String>>),
         buffer_bytes: usize,
     ) -> Result<Self, SocketError> {
         let opening = async {
@@ -161,13 +163,19 @@ impl Socket {
         token: String,
     ) -> Result<Self, SocketError> {
         let credentials = Credentials::Token(token);
-        Self::handshake(Box::new(stream), authority, credentials, BUFFER_BYTES).await
+        Self::handshake(
+            Box::new(stream),
+            authority,
+            (credentials, None),
+            BUFFER_BYTES,
+        )
+        .await
     }
 
     async fn handshake(
         stream: Box<dyn Transport>,
         authority: &str,
-        credentials: Credentials<'_>,
+        (credentials, lineage): (Credentials<'_>, Option<&OnceLock<String>>),
         buffer_bytes: usize,
     ) -> Result<Self, SocketError> {
         let (query, header, value) = match credentials {
@@ -189,10 +197,31 @@ impl Socket {
             value.set_sensitive(true);
             request.headers_mut().insert(header, value);
         }
+        if let Some(wanted) = lineage.and_then(OnceLock::get) {
+            request.headers_mut().insert(
+                LINEAGE_HEADER,
+                HeaderValue::try_from(wanted).map_err(Error::from)?,
+            );
+        }
         let config = WebSocketConfig::default()
             .read_buffer_size(buffer_bytes)
             .write_buffer_size(buffer_bytes);
-        let (socket, _) = client_async_with_config(request, stream, Some(config)).await?;
+        let (socket, response) = client_async_with_config(request, stream, Some(config)).await?;
+        let found = response
+            .headers()
+            .get(LINEAGE_HEADER)
+            .and_then(|found| found.to_str().ok());
+        // Another connection may have met a lineage meanwhile.
+        if let Some((lineage, found)) = lineage.zip(found)
+            && !lineage
+                .get_or_init(|| found.to_owned())
+                .trim()
+                .eq_ignore_ascii_case(found)
+        {
+            return Err(
+                io::Error::other("the gateway belongs to a grid of another lineage").into(),
+            );
+        }
         Ok(Self(socket))
     }
 

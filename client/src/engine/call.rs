@@ -22,6 +22,8 @@ pub(crate) enum Kind {
     /// Batched apart from writes, so that it does not wait for their commit.
     Read,
     Write,
+    /// Batched ahead of all others.
+    Renewal,
     /// Batched with writes, unless it waits.
     Take {
         space: Arc<str>,
@@ -38,7 +40,10 @@ pub(crate) enum Kind {
 
 impl Kind {
     pub(crate) fn is_mutation(&self) -> bool {
-        matches!(self, Self::Write | Self::Take { .. } | Self::Command)
+        matches!(
+            self,
+            Self::Write | Self::Renewal | Self::Take { .. } | Self::Command
+        )
     }
 
     pub(super) fn wait(&self) -> Duration {

@@ -104,7 +104,13 @@ impl Connection {
             Mode::Exclusive => BUFFER_BYTES,
             Mode::Shared => SHARED_BUFFER_BYTES,
         };
-        let opened = Socket::connect_buffered(authority, tls, credentials, buffer_bytes).await;
+        let opened = Socket::connect_buffered(
+            authority,
+            tls,
+            (credentials, self.gateways.lineage()),
+            buffer_bytes,
+        )
+        .await;
         opened.map_err(Error::from_handshake)
     }
 

@@ -24,6 +24,7 @@ const BATCH_CALLS_MAX: usize = 32;
 const BATCH_ENVELOPE_BYTES: usize = 64;
 /// At 64 a gateway stops reading, and would not answer pings. Waiting takes do not count.
 const MESSAGES_IN_FLIGHT_MAX: usize = 48;
+const RENEWALS_IN_FLIGHT_MAX: usize = 56;
 /// A gateway admits 2,000 messages a second. Near that rate, calls wait and form larger batches.
 const MESSAGE_INTERVAL: Duration = Duration::from_micros(520);
 const BURST: Duration = Duration::from_millis(20);
@@ -41,13 +42,15 @@ const PING_ID: u64 = 1 << 52;
 const READS: usize = 0;
 const WRITES: usize = 1;
 const SINGLES: usize = 2;
+/// The queues before it take turns.
+const RENEWALS: usize = 3;
 
 pub(crate) struct Session {
     pub(super) outbox: VecDeque<Utf8Bytes>,
     pub(super) has_succeeded: bool,
     /// The pause that the gateway's `goodbye` has requested.
     pub(super) retry_after: Option<Duration>,
-    queues: [VecDeque<Attempt>; 3],
+    queues: [VecDeque<Attempt>; 4],
     /// The queue that was served last.
     turn: usize,
     /// By message ID.
@@ -115,6 +118,7 @@ impl Session {
         let queue = match &attempt.call.kind {
             Kind::Read => READS,
             Kind::Write => WRITES,
+            Kind::Renewal => RENEWALS,
             Kind::Take { wait, .. } if wait.is_zero() => WRITES,
             Kind::Subscribe(..) => {
                 self.close_dropped_watches();
@@ -127,12 +131,12 @@ impl Session {
 
     /// Moves calls to the outbox. If the message rate holds some back, returns the time to call again.
     pub(crate) fn flush(&mut self) -> Option<Instant> {
-        while self.queued() > 0 && self.in_flight.len() < MESSAGES_IN_FLIGHT_MAX {
+        while let Some(queue) = self.next_queue() {
             let now = Instant::now();
             if self.mode == Mode::Shared && now + BURST < self.paced_until {
                 return Some(self.paced_until - BURST);
             }
-            let attempts = self.next_batch();
+            let attempts = self.next_batch(queue);
             let (id, text) = match attempts.as_slice() {
                 [] => continue,
                 [only] => (only.call.id, only.call.text.clone()),
@@ -155,15 +159,26 @@ impl Session {
         None
     }
 
-    /// Takes one message's calls from the next queue, and skips those whose callers have given up.
-    fn next_batch(&mut self) -> Vec<Attempt> {
-        self.turn = (self.turn + 1) % self.queues.len();
-        let calls_max = if self.turn == SINGLES {
+    /// `None` if no further message may be sent.
+    fn next_queue(&self) -> Option<usize> {
+        match self.in_flight.len() {
+            ..RENEWALS_IN_FLIGHT_MAX if !self.queues[RENEWALS].is_empty() => Some(RENEWALS),
+            ..MESSAGES_IN_FLIGHT_MAX if self.queued() > 0 => Some((self.turn + 1) % RENEWALS),
+            _ => None,
+        }
+    }
+
+    /// Takes one message's calls from a queue, and skips those whose callers have given up.
+    fn next_batch(&mut self, number: usize) -> Vec<Attempt> {
+        if number != RENEWALS {
+            self.turn = number;
+        }
+        let calls_max = if number == SINGLES {
             1
         } else {
             BATCH_CALLS_MAX
         };
-        let queue = &mut self.queues[self.turn];
+        let queue = &mut self.queues[number];
         let (mut batch, mut bytes) = (Vec::<Attempt>::new(), BATCH_ENVELOPE_BYTES);
         while batch.len() < calls_max
             && let Some(attempt) = queue.pop_front()

@@ -18,7 +18,6 @@ use self::routing::{Route, Router};
 use crate::code::Code;
 use crate::engine::{
     self, Attempt, Call, Connection, DEADLINE_DEFAULT, Kind, MESSAGE_BYTES_MAX, Mode,
-    QUEUED_CALLS_MAX,
 };
 use crate::error::Error;
 use crate::finite;
@@ -51,6 +50,9 @@ pub struct Caller {
 #[derive(Clone, Debug)]
 pub struct SharedClient {
     attempts: mpsc::Sender<Attempt>,
+    renewals: mpsc::Sender<Attempt>,
+    /// Whether a rejected token may be followed by a valid one.
+    pub(crate) can_renew: bool,
     /// `None` with a single gateway.
     router: Option<Arc<Router>>,
     /// Random, so that the user's other clients have other idempotency keys.
@@ -73,8 +75,8 @@ impl SharedClient {
     ) -> Result<Self, Error> {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(|error| Error::unreachable(&error))?;
-        let (attempts, receiver) = mpsc::channel(QUEUED_CALLS_MAX);
-        let identity = identity.serialised();
+        let (attempts, renewals, receiver) = task::Inbox::new();
+        let (can_renew, identity) = (identity.has_source(), identity.serialised());
         let connection = Connection::new(
             gateways.clone(),
             random[0].into(),
@@ -96,6 +98,8 @@ impl SharedClient {
         }
         let client = Self {
             attempts,
+            renewals,
+            can_renew,
             router,
             seed: u128::from_le_bytes(random),
             next_id: Arc::default(),
@@ -142,6 +146,7 @@ impl SharedClient {
         let direct = self
             .router
             .as_ref()
+            .filter(|_| !matches!(kind, Kind::Renewal))
             .and_then(|router| router.route(name, &data));
         let (id, name) = (self.new_id(), Quoted(name));
         let text = match kind.is_mutation() {
@@ -174,8 +179,11 @@ impl SharedClient {
             );
             return Err(Error::local(Code::MessageTooLarge, message, Value::Null));
         }
+        let main = match kind {
+            Kind::Renewal => self.renewals.clone(),
+            _ => self.attempts.clone(),
+        };
         let call = Call::new(id, text, kind);
-        let main = self.attempts.clone();
         engine::send(Route { direct, main }, call, self.deadline).await
     }
 }

@@ -30,7 +30,7 @@ struct Operation {
 /// Takes are left out, because they may wait, and an abandoned one is released on its connection.
 pub(super) fn is_routable(name: &str) -> bool {
     match name.strip_prefix("space_") {
-        Some(operation) => !matches!(operation, "take" | "query"),
+        Some(operation) => !matches!(operation, "take" | "query" | "count"),
         None => matches!(name, "unit_command" | "unit_query"),
     }
 }

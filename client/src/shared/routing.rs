@@ -10,15 +10,13 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::json;
-use tokio::sync::mpsc::{self, Sender, WeakSender};
+use tokio::sync::mpsc::{Sender, WeakSender};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::partition::{Target, is_routable};
 use super::task;
-use crate::engine::{
-    self, Attempt, Call, Connection, Driver, Failure, Kind, Mode, QUEUED_CALLS_MAX,
-};
+use crate::engine::{self, Attempt, Call, Connection, Driver, Failure, Kind, Mode};
 use crate::gateways::Gateways;
 use crate::identity::Identity;
 use crate::socket::SocketError;
@@ -152,7 +150,8 @@ impl Router {
             if let Err(error) = connection.connect().await {
                 tracing::debug!(%error, "no direct connection");
             }
-            let (sender, mut attempts) = mpsc::channel(QUEUED_CALLS_MAX);
+            // Renewals use the main connection.
+            let (sender, _, mut attempts) = task::Inbox::new();
             tokio::select! {
                 () = task::serve(&mut connection, &mut attempts) => {}
                 () = self.follow_leaders(gateway, sender) => {}
@@ -226,6 +225,8 @@ impl Driver for Route {
 
 #[cfg(test)]
 mod tests {
+    use tokio::sync::mpsc;
+
     use super::*;
 
     const ENTRY: &str = r#"{"space":"jobs","key":"a"}"#;

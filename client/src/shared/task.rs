@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use tokio::sync::mpsc::{Receiver, Sender};
+use tokio::sync::mpsc::{Receiver, Sender, channel};
 
-use crate::engine::{Attempt, Call, Connection, Driver, Failure};
+use crate::engine::{Attempt, Call, Connection, Driver, Failure, QUEUED_CALLS_MAX};
 use crate::error::Error;
 use crate::socket::SocketError;
 
@@ -19,14 +19,40 @@ impl Driver for Sender<Attempt> {
     }
 }
 
+/// The attempts for one connection.
+pub(super) struct Inbox {
+    calls: Receiver<Attempt>,
+    /// They must not wait for room among the calls. Each lease has one at a time.
+    renewals: Receiver<Attempt>,
+}
+
+impl Inbox {
+    /// Also returns the senders of calls and of renewals.
+    pub(super) fn new() -> (Sender<Attempt>, Sender<Attempt>, Self) {
+        let (call_sender, calls) = channel(QUEUED_CALLS_MAX);
+        let (renewal_sender, renewals) = channel(QUEUED_CALLS_MAX);
+        (call_sender, renewal_sender, Self { calls, renewals })
+    }
+
+    /// `None` when the last client is dropped. Without room, it receives only renewals. Cancel safe.
+    async fn recv(&mut self, has_room: bool) -> Option<Attempt> {
+        tokio::select! {
+            biased;
+            Some(renewal) = self.renewals.recv() => Some(renewal),
+            call = self.calls.recv(), if has_room => call,
+            else => std::future::pending().await,
+        }
+    }
+}
+
 /// Connects whenever a call needs it. Ends when the last client is dropped.
 pub(super) async fn run(
     mut connection: Connection,
-    mut attempts: Receiver<Attempt>,
+    mut attempts: Inbox,
     on_connect: impl Fn(usize),
 ) {
     let mut permanent_failures = 0;
-    while let Some(first) = attempts.recv().await {
+    while let Some(first) = attempts.recv(true).await {
         match connection.connect().await {
             Ok(()) => {
                 permanent_failures = 0;
@@ -41,7 +67,8 @@ pub(super) async fn run(
                     0
                 };
                 let mut waiting = vec![first];
-                waiting.extend(std::iter::from_fn(|| attempts.try_recv().ok()));
+                waiting.extend(std::iter::from_fn(|| attempts.renewals.try_recv().ok()));
+                waiting.extend(std::iter::from_fn(|| attempts.calls.try_recv().ok()));
                 for attempt in waiting {
                     let failure = match permanent_failures < connection.gateways.count() {
                         true => Failure::Disconnected(copy(&error)),
@@ -69,19 +96,22 @@ fn copy(error: &Error) -> Error {
 }
 
 /// Returns when the socket is lost, or the last client is dropped.
-pub(super) async fn serve(connection: &mut Connection, attempts: &mut Receiver<Attempt>) {
+pub(super) async fn serve(connection: &mut Connection, attempts: &mut Inbox) {
     while let Some(session) = connection.session() {
         // Sending makes room.
         session.flush();
         let has_room = session.has_room();
         tokio::select! {
             _ = connection.step(|_, _| {}) => {}
-            attempt = attempts.recv(), if has_room => {
+            attempt = attempts.recv(has_room) => {
                 let (Some(attempt), Some(session)) = (attempt, connection.session()) else { return };
                 session.enqueue(attempt);
                 // The other callers that are ready to run join the batch.
                 tokio::task::yield_now().await;
-                while session.has_room() && let Ok(attempt) = attempts.try_recv() {
+                while let Ok(renewal) = attempts.renewals.try_recv() {
+                    session.enqueue(renewal);
+                }
+                while session.has_room() && let Ok(attempt) = attempts.calls.try_recv() {
                     session.enqueue(attempt);
                 }
             }

@@ -2,58 +2,48 @@
 //!
 //! A lease counts from when its take or renewal was first sent. The grid starts it later, so the holder gives up first.
 
-use std::convert::Infallible;
-use std::fmt::Display;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
-use tokio::sync::{Mutex, watch};
-use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio::sync::{Mutex, oneshot, watch};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::replies::{Entry, Incremented};
 use super::requests::{Batch, Options, Take};
 use super::space::Space;
 use crate::code::Code;
 use crate::error::Error;
+use crate::shared::decode;
 
 const LEASE_DEFAULT: Duration = Duration::from_secs(30);
 const RENEWALS_PER_LEASE: u32 = 3;
-const RETRY_DELAY_MAX: Duration = Duration::from_secs(256);
-const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
+/// The grid keeps no more.
+const ERROR_BYTES_MAX: usize = 1 << 10;
 const LEASE_LOST: &str = "lease_lost";
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
-    HeldUntil(Instant),
-    Lost,
-    /// By an acknowledgement or a release.
-    Finished,
+#[derive(Clone, Copy, Debug, Default)]
+struct State {
+    /// `None` once the lease is lost, or its end is confirmed.
+    until: Option<Instant>,
+    /// Whether an acknowledgement or a release is under way or done.
+    is_finished: bool,
 }
 
 impl State {
-    fn is_held(self) -> bool {
-        matches!(self, Self::HeldUntil(deadline) if Instant::now() < deadline)
+    fn is_granted(&self) -> bool {
+        self.until.is_some_and(|end| Instant::now() < end)
     }
-}
 
-/// Allows for clocks whose rates differ by 1 %.
-fn deadline(sent_at: Instant, length: Duration) -> Instant {
-    sent_at + (length - length / 100)
-}
+    fn is_held(&self) -> bool {
+        !self.is_finished && self.is_granted()
+    }
 
-/// Changes a state that is still held, and returns whether it was.
-fn advance(state: &watch::Sender<State>, next: State) -> bool {
-    state.send_if_modified(|state| {
-        let is_held = state.is_held();
-        if is_held {
-            *state = next;
-        }
-        is_held
-    })
+    fn is_lost(&self) -> bool {
+        !self.is_finished && !self.is_granted()
+    }
 }
 
 fn lease_lost() -> Error {
@@ -66,11 +56,11 @@ fn lease_lost() -> Error {
 pub struct Lease<T = Value> {
     space: Space<T>,
     entry: Entry<T>,
-    length: Duration,
-    /// A lock without a value is deleted when it is released.
-    is_empty_lock: Arc<AtomicBool>,
+    is_empty_lock: bool,
     /// The entry's version after the holder's latest update.
     version: Mutex<u64>,
+    /// The error of an acknowledgement or a release that has changed nothing.
+    rejection: OnceLock<String>,
     state: watch::Sender<State>,
     /// The background task notices when the last receiver is dropped.
     changes: watch::Receiver<State>,
@@ -92,15 +82,15 @@ impl<T> Lease<T> {
     /// Runs `work`, and drops it with the error `lease_lost` if the lease is lost first.
     pub async fn guard<R>(&self, work: impl Future<Output = R>) -> Result<R, Error> {
         let mut changes = self.changes.clone();
-        let is_lost = |state: &State| *state != State::Finished && !state.is_held();
-        let lost = async { changes.wait_for(is_lost).await.is_ok() };
+        let lost = async { changes.wait_for(State::is_lost).await.is_ok() };
         let result = tokio::select! {
             biased;
             _ = lost => None,
             result = work => Some(result),
         };
-        let state = *self.state.borrow();
-        result.filter(|_| !is_lost(&state)).ok_or_else(lease_lost)
+        result
+            .filter(|_| !self.state.borrow().is_lost())
+            .ok_or_else(lease_lost)
     }
 
     /// Updates the entry. After another client's write it fails with `version_conflict`, and the lease goes on.
@@ -124,67 +114,86 @@ impl<T> Lease<T> {
         Ok(sum)
     }
 
-    /// Finishes the job.
+    /// Finishes the job. If that is rejected, the lease goes on. Unless the handler then finishes the job, it counts as failed.
     pub async fn ack(&self) -> Result<(), Error> {
-        self.finish()?;
-        self.space.ack(&self.entry).await
+        self.end(self.space.ack(&self.entry)).await
     }
 
-    /// Finishes the job atomically with `results`, whose keys need the job's `{group}`.
+    /// Like [`Self::ack`], atomically with `results`, whose keys need the job's `{group}`.
     pub async fn ack_with(&self, results: Batch) -> Result<(), Error> {
-        self.finish()?;
-        self.space.batch(&results.ack(&self.entry)).await?;
-        Ok(())
+        self.end(self.space.batch(&results.ack(&self.entry))).await
     }
 
-    /// Returns the entry, for the next taker.
+    /// Returns the entry for the next taker, without a failure.
     pub async fn release(&self) -> Result<(), Error> {
         self.release_after(Duration::ZERO).await
     }
 
     /// Returns the entry now. It can be taken again after `delay`, or if that is rejected, as a failed job can.
     pub async fn release_after(&self, delay: Duration) -> Result<(), Error> {
-        self.finish()?;
-        if self.is_empty_lock.load(Ordering::Relaxed) && delay.is_zero() {
-            return self.space.unlock(&self.entry).await;
-        }
-        let result = self.space.release_after(&self.entry, delay).await;
+        let release = self
+            .space
+            .send_release(&self.entry, delay, None, self.is_empty_lock);
+        let result = self.end(release).await;
         if result.as_ref().err().and_then(Error::code) == Some("bad_request") {
-            // Without any delay, a worker would repeat the mistake in a tight loop. If this fails too, the lease lapses.
-            let delay = self.retry_delay().min(self.length);
-            let _ = self.space.release_after(&self.entry, delay).await;
+            // The lease may outlive its holder's interest. If this fails too, dropping it releases it.
+            let _ = self.settle(None).await;
         }
         result
     }
 
-    fn retry_delay(&self) -> Duration {
-        let seconds = 2_u64.saturating_pow(self.entry.deliveries.saturating_sub(1));
-        Duration::from_secs(seconds).min(RETRY_DELAY_MAX)
-    }
-
     fn begin_update(&self, version: u64) -> Result<Options, Error> {
-        if !self.is_held() {
-            return Err(lease_lost());
-        }
-        self.is_empty_lock.store(false, Ordering::Relaxed);
-        Ok(Options::new().if_version(version))
-    }
-
-    fn finish(&self) -> Result<(), Error> {
-        advance(&self.state, State::Finished)
-            .then_some(())
+        self.is_held()
+            .then(|| Options::new().if_version(version))
             .ok_or_else(lease_lost)
     }
 
-    async fn settle(&self, has_succeeded: bool) -> Result<(), Error> {
-        let state = *self.state.borrow();
-        if state == State::Finished {
+    /// The renewals go on until the request has its answer.
+    async fn end<R>(&self, request: impl Future<Output = Result<R, Error>>) -> Result<(), Error> {
+        let begin =
+            |state: &mut State| state.is_held() && !std::mem::replace(&mut state.is_finished, true);
+        if !self.state.send_if_modified(begin) {
+            return Err(lease_lost());
+        }
+        let result = Box::pin(request).await.map(drop);
+        match &result {
+            Err(error)
+                if !matches!(error, Error::OutcomeUnknown) && error.code() != Some(LEASE_LOST) =>
+            {
+                self.rejection.get_or_init(|| error.to_string());
+                self.state.send_modify(|state| state.is_finished = false);
+            }
+            _ => self.state.send_modify(|state| state.until = None),
+        }
+        result
+    }
+
+    /// Ends a job after its handler. The grid decides when a failed one returns.
+    pub(super) async fn settle(&self, failure: Option<&str>) -> Result<(), Error> {
+        if self.state.borrow().is_finished {
             return Ok(());
         }
-        if has_succeeded {
+        let Some(error) = failure.or(self.rejection.get().map(String::as_str)) else {
             return self.ack().await;
+        };
+        let error = &error[..error.floor_char_boundary(ERROR_BYTES_MAX)];
+        self.end(
+            self.space
+                .send_release(&self.entry, Duration::ZERO, Some(error), false),
+        )
+        .await
+    }
+
+    pub(super) fn with_value<U>(self, value: U) -> Lease<U> {
+        Lease {
+            space: self.space.with_type(),
+            entry: self.entry.with_value(value),
+            is_empty_lock: self.is_empty_lock,
+            version: self.version,
+            rejection: self.rejection,
+            state: self.state,
+            changes: self.changes,
         }
-        self.release_after(self.retry_delay()).await
     }
 }
 
@@ -192,7 +201,8 @@ impl<T> Lease<T> {
 struct Renewer {
     space: Space<()>,
     entry: Entry<()>,
-    is_empty_lock: Arc<AtomicBool>,
+    is_lock: bool,
+    is_empty_lock: bool,
     requested: Duration,
     /// Less than requested if the entry expires first.
     length: Duration,
@@ -202,6 +212,11 @@ struct Renewer {
 impl Renewer {
     fn due_at(&self) -> Instant {
         self.sent_at + self.length / RENEWALS_PER_LEASE
+    }
+
+    /// Allows for clocks whose rates differ by 1 %.
+    fn end(&self) -> Instant {
+        self.sent_at + (self.length - self.length / 100)
     }
 
     /// Returns whether the grid still had the lease.
@@ -217,13 +232,14 @@ impl Renewer {
 
     async fn keep_renewing(&mut self, state: &watch::Sender<State>) {
         loop {
-            let end = deadline(self.sent_at, self.length);
-            if !advance(state, State::HeldUntil(end)) {
+            let end = self.end();
+            let extend =
+                |state: &mut State| state.is_granted() && state.until.replace(end).is_some();
+            if !state.send_if_modified(extend) {
                 return;
             }
             sleep_until(self.due_at()).await;
-            let is_held = state.borrow().is_held();
-            if !is_held {
+            if !state.borrow().is_granted() {
                 return;
             }
             match timeout_at(end, self.renew()).await {
@@ -235,25 +251,36 @@ impl Renewer {
         }
     }
 
-    async fn run(mut self, state: watch::Sender<State>) {
-        tokio::select! {
-            () = self.keep_renewing(&state) => {}
-            () = state.closed() => {}
-        }
-        let is_abandoned = state.send_if_modified(|state| {
-            let is_open = *state != State::Finished;
-            if is_open {
-                *state = State::Lost;
-            }
-            is_open
-        });
-        if is_abandoned {
-            // The holder may still be at work until it drops the lease. If the release fails, the lease lapses.
-            state.closed().await;
-            let _ = match self.is_empty_lock.load(Ordering::Relaxed) {
-                true => self.space.unlock(&self.entry).await,
-                false => self.space.release(&self.entry).await,
-            };
+    /// The first renewal is made here too, so that a taker that is dropped meanwhile still releases its entry.
+    async fn run(
+        mut self,
+        state: watch::Sender<State>,
+        started: oneshot::Sender<Result<bool, Error>>,
+    ) {
+        // After a long wait, or if the entry expires first, only a renewal shows how much of the lease is left.
+        let is_known =
+            Instant::now() < self.due_at() && self.entry.leased_until != self.entry.expires_at;
+        let granted = match is_known && !self.entry.tentative {
+            true => Ok(true),
+            false => self.renew().await,
+        };
+        state.send_modify(|state| state.until = matches!(granted, Ok(true)).then(|| self.end()));
+        let is_running_job = !self.is_lock && state.borrow().is_granted();
+        // The taker may be gone.
+        let _ = started.send(granted);
+        let failure = tokio::select! {
+            () = self.keep_renewing(&state) => is_running_job.then_some("the worker has lost its lease"),
+            () = state.closed() => None,
+        };
+        state.send_modify(|state| state.until = None);
+        // The holder may still be at work until it drops the lease.
+        state.closed().await;
+        if !state.borrow().is_finished {
+            // If the release fails, the lease lapses.
+            let _ = self
+                .space
+                .send_release(&self.entry, Duration::ZERO, failure, self.is_empty_lock)
+                .await;
         }
     }
 }
@@ -266,121 +293,53 @@ impl<T> Space<T> {
         lease: Duration,
         wait: Duration,
     ) -> Result<Option<Lease>, Error> {
-        let (space, started) = (self.with_type::<Value>(), Instant::now());
+        let started = Instant::now();
         loop {
             let left = wait.saturating_sub(started.elapsed());
             let mut take = Take::key(key).lease(lease).wait(left);
             take.creates = true;
-            let held = space.hold(take).await?;
-            if let Some(lock) = &held {
-                lock.is_empty_lock
-                    .store(lock.entry.value.is_null(), Ordering::Relaxed);
+            if let Some(lock) = self.hold(take).await? {
+                let value = decode(lock.entry.value.get())?;
+                return Ok(Some(lock.with_value(value)));
             }
-            if held.is_some() || started.elapsed() >= wait {
-                return Ok(held);
-            }
-        }
-    }
-
-    /// Deletes a lock that was taken without a value, unless it has been written since.
-    async fn unlock(&self, lock: &Entry<T>) -> Result<(), Error> {
-        let deletion = Batch::new().check(&lock.key, lock.version).ack(lock);
-        match Box::pin(self.batch(&deletion)).await {
-            Err(error) if error.code() == Some("version_conflict") => {
-                Box::pin(self.release(lock)).await
-            }
-            result => result.map(drop),
-        }
-    }
-}
-
-impl<T: DeserializeOwned> Space<T> {
-    /// Runs `handler` for one job after another, also across outages, until the future is dropped or a take is rejected for good.
-    ///
-    /// `Ok` acknowledges the job. An error is logged, and the job returns after a delay that doubles from 1 to 256 seconds.
-    /// If the lease is lost, that is logged, and the handler's future is dropped.
-    pub async fn work<F, E>(
-        &self,
-        take: &Take,
-        mut handler: impl FnMut(Arc<Lease<T>>) -> F,
-    ) -> Result<Infallible, Error>
-    where
-        F: Future<Output = Result<(), E>>,
-        E: Display,
-    {
-        loop {
-            let job = match self.hold(take.clone().wait(Duration::MAX)).await {
-                Ok(Some(job)) => Arc::new(job),
-                Ok(None) => continue,
-                Err(error) if is_temporary(&error) => {
-                    tracing::warn!(%error, "a worker could not take a job, and keeps trying");
-                    sleep(OUTAGE_PAUSE).await;
-                    continue;
-                }
-                Err(error) => return Err(error),
-            };
-            let key = job.entry.key.as_str();
-            let has_succeeded = match job.guard(handler(Arc::clone(&job))).await {
-                Ok(Err(error)) => {
-                    tracing::error!(key, %error, "a job failed");
-                    false
-                }
-                outcome => outcome.is_ok(),
-            };
-            if let Err(error) = job.settle(has_succeeded).await {
-                tracing::error!(key, %error, "a job may run again");
+            if started.elapsed() >= wait {
+                return Ok(None);
             }
         }
     }
 
     /// Returns `None` if no entry comes in time, or its lease has already ended.
-    async fn hold(&self, take: Take) -> Result<Option<Lease<T>>, Error> {
+    pub(super) async fn hold(&self, take: Take) -> Result<Option<Lease<Box<RawValue>>>, Error> {
         let (length, sent_at) = (take.lease.unwrap_or(LEASE_DEFAULT), Instant::now());
-        let take = take.lease(length);
-        let Some(entry) = Box::pin(self.take(&take)).await? else {
+        let (space, take) = (self.with_type::<Box<RawValue>>(), take.lease(length));
+        let Some(entry) = Box::pin(space.take(&take)).await? else {
             return Ok(None);
         };
-        let is_empty_lock = Arc::new(AtomicBool::new(false));
-        let mut renewer = Renewer {
+        let is_empty_lock = take.creates && entry.value.get() == "null";
+        let renewer = Renewer {
             space: self.with_type(),
-            entry: Entry {
-                key: entry.key.clone(),
-                value: (),
-                version: entry.version,
-                expires_at: None,
-                leased_until: None,
-                deliveries: entry.deliveries,
-            },
-            is_empty_lock: Arc::clone(&is_empty_lock),
+            entry: entry.with_value(()),
+            is_lock: take.creates,
+            is_empty_lock,
             requested: length,
             length,
             sent_at,
         };
-        // After a long wait, or if the entry expires first, only a renewal shows how much of the lease is left.
-        let is_known = Instant::now() < renewer.due_at() && entry.leased_until != entry.expires_at;
-        let is_granted = is_known || renewer.renew().await?;
-        let state = State::HeldUntil(deadline(renewer.sent_at, renewer.length));
-        if !is_granted || !state.is_held() {
+        let ((state, changes), (started, start)) =
+            (watch::channel(State::default()), oneshot::channel());
+        tokio::spawn(renewer.run(state.clone(), started));
+        if !start.await.unwrap_or(Ok(false))? || !state.borrow().is_held() {
             tracing::warn!("a lease ended before it arrived: if that repeats, lengthen it");
             return Ok(None);
         }
-        let (state, changes) = watch::channel(state);
-        tokio::spawn(renewer.run(state.clone()));
         Ok(Some(Lease {
-            space: self.clone(),
+            space,
             version: Mutex::new(entry.version),
             entry,
-            length,
             is_empty_lock,
+            rejection: OnceLock::new(),
             state,
             changes,
         }))
     }
-}
-
-/// Includes a job of the wrong type, which would otherwise stop every worker in turn.
-fn is_temporary(error: &Error) -> bool {
-    !error.is_permanent()
-        || matches!(error, Error::OutcomeUnknown)
-        || matches!(error.code(), Some("quota_exceeded" | "unexpected_type"))
 }

@@ -25,9 +25,10 @@ mod replies;
 mod requests;
 mod space;
 mod watch;
+mod worker;
 
 pub use lease::Lease;
-pub use replies::{BatchResult, Entry, Incremented, Page, Written};
-pub use requests::{Batch, Filter, Options, Query, Take};
+pub use replies::{BatchResult, Counts, Entry, Incremented, Page, Written};
+pub use requests::{Batch, Filter, Options, Query, State, Take};
 pub use space::Space;
 pub use watch::{Change, Changes, LiveCopy, Watch};

@@ -18,9 +18,50 @@ pub struct Entry<T> {
     pub expires_at: Option<String>,
     /// The end of the current lease, in RFC 3339.
     pub leased_until: Option<String>,
-    /// How often the entry has been leased.
+    /// How often the entry has been leased since it was written as a new job.
     #[serde(default)]
     pub deliveries: u32,
+    /// The job's failed attempts.
+    #[serde(default)]
+    pub failures: u32,
+    /// The error of the last one.
+    pub error: Option<String>,
+    /// `result`, `dead`, or `lock` for a lock without a value.
+    pub kind: Option<String>,
+    /// Whether the attempt starts only with a renewal.
+    #[serde(default)]
+    pub(super) tentative: bool,
+}
+
+impl<T> Entry<T> {
+    pub(super) fn with_value<U>(&self, value: U) -> Entry<U> {
+        Entry {
+            key: self.key.clone(),
+            value,
+            version: self.version,
+            expires_at: self.expires_at.clone(),
+            leased_until: self.leased_until.clone(),
+            deliveries: self.deliveries,
+            failures: self.failures,
+            error: self.error.clone(),
+            kind: self.kind.clone(),
+            tentative: self.tentative,
+        }
+    }
+}
+
+/// The number of matching entries in each [`State`](super::State).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "see `State`")]
+pub struct Counts {
+    /// The sum of the others.
+    pub entries: u64,
+    pub waiting: u64,
+    pub delayed: u64,
+    pub leased: u64,
+    pub dead: u64,
+    pub results: u64,
 }
 
 /// The result of a write or a patch.
@@ -58,6 +99,10 @@ pub struct BatchResult {
     pub created: bool,
     /// Whether a deletion has found the entry.
     pub deleted: bool,
+    /// Whether a touch has found the entry.
+    pub touched: bool,
+    /// Whether a retry has found a dead job.
+    pub retried: bool,
     /// The sum of an increment.
     pub value: Option<Number>,
 }

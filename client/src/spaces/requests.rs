@@ -70,6 +70,7 @@ pub struct Options {
     ttl_ms: Option<u64>,
     if_version: Option<u64>,
     delay_ms: Option<u64>,
+    kind: Option<&'static str>,
 }
 
 impl Options {
@@ -87,6 +88,12 @@ impl Options {
     /// Lets no take get the entry before this time has passed. A patch rejects it.
     pub fn delay(mut self, delay: Duration) -> Self {
         self.delay_ms = (!delay.is_zero()).then(|| millis(delay));
+        self
+    }
+
+    /// For a write: lets only a take of its key get the entry, so that no worker mistakes it for a job.
+    pub fn result(mut self) -> Self {
+        self.kind = Some("result");
         self
     }
 
@@ -109,7 +116,9 @@ impl Options {
 
     pub(super) fn add_to(self, fields: Fields) -> Fields {
         let fields = fields.optional("ttl_ms", self.ttl_ms);
-        let fields = fields.optional("delay_ms", self.delay_ms);
+        let fields = fields
+            .optional("delay_ms", self.delay_ms)
+            .optional("kind", self.kind);
         fields.optional("if_version", self.if_version)
     }
 }
@@ -190,6 +199,23 @@ impl Filter {
     }
 }
 
+/// Each entry is in one state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum State {
+    /// Any take can get it.
+    Waiting,
+    /// Its delay has not ended.
+    Delayed,
+    /// A job that is being worked on, or a lock.
+    Leased,
+    /// A job that has used up its attempts.
+    Dead,
+    /// See [`Options::result`].
+    Result,
+}
+
 /// A request for entries in the order of their keys, or of the index that fits the filter.
 #[derive(Clone, Debug, Default)]
 #[must_use]
@@ -198,6 +224,7 @@ pub struct Query {
     limit: Option<u32>,
     after: Option<String>,
     reverse: bool,
+    state: Option<State>,
     pub(super) partial: bool,
 }
 
@@ -228,6 +255,12 @@ impl Query {
         self
     }
 
+    /// Selects only the entries in this state.
+    pub fn state(mut self, state: State) -> Self {
+        self.state = Some(state);
+        self
+    }
+
     /// Leaves out the partitions that are down, instead of failing.
     pub fn partial(mut self) -> Self {
         self.partial = true;
@@ -240,6 +273,7 @@ impl Query {
             .optional("limit", self.limit)
             .optional("after", self.after.as_deref())
             .optional("reverse", self.reverse.then_some(true))
+            .optional("state", self.state)
             .optional("partial", self.partial.then_some(true))
     }
 }
@@ -254,6 +288,7 @@ pub struct Take {
     pub(super) lease: Option<Duration>,
     pub(super) wait: Duration,
     pub(super) creates: bool,
+    pub(super) is_tentative: bool,
 }
 
 impl Take {
@@ -298,6 +333,7 @@ impl Take {
             .optional("group", self.group.as_deref())
             .optional("lease_ms", self.lease.map(millis))
             .optional("create", self.creates.then_some(true))
+            .optional("tentative", self.is_tentative.then_some(true))
     }
 }
 
@@ -334,6 +370,16 @@ impl Batch {
             key,
             options.add_to(Fields::default().with("patch", patch)),
         )
+    }
+
+    /// Restarts an entry's lifetime.
+    pub fn touch(self, key: &str, options: Options) -> Self {
+        self.push("touch", key, options.add_to(Fields::default()))
+    }
+
+    /// Returns a dead job to its queue.
+    pub fn retry(self, key: &str) -> Self {
+        self.push("retry", key, Fields::default())
     }
 
     /// Deletes an entry, if it exists.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::replies::{BatchResult, Entry, Incremented, Page, Written};
+use super::replies::{BatchResult, Counts, Entry, Incremented, Page, Written};
 use super::requests::{Batch, Fields, Filter, Options, Query, Take, millis};
 use super::watch::{LiveCopy, Watch};
 use crate::engine::Kind;
@@ -25,7 +25,7 @@ const WAIT_MAX: Duration = Duration::from_secs(20);
 /// [`Error::code`] names a rejection. A value that does not fit `T` gives `unexpected_type`, with the reply in the detail.
 #[derive(Debug)]
 pub struct Space<T = Value> {
-    client: SharedClient,
+    pub(super) client: SharedClient,
     name: Arc<str>,
     values: PhantomData<fn() -> T>,
 }
@@ -87,6 +87,20 @@ impl<T> Space<T> {
         let fields = self.keyed(key).with("if_version", version);
         let result: BatchResult = self.command("space_delete", fields).await?;
         Ok(result.deleted)
+    }
+
+    /// Restarts the lifetime, by default the space's, and keeps value and version. Returns whether the entry exists.
+    pub async fn touch(&self, key: &str, options: Options) -> Result<bool, Error> {
+        let result: BatchResult = self
+            .command("space_touch", options.add_to(self.keyed(key)))
+            .await?;
+        Ok(result.touched)
+    }
+
+    /// Counts the matching entries.
+    pub async fn count(&self, filter: &Filter) -> Result<Counts, Error> {
+        let data = filter.add_to(self.fields()).finish()?;
+        self.client.request("space_count", data, Kind::Query).await
     }
 
     /// Applies a merge patch (RFC 7396), in which `null` removes a field. An absent entry gives `not_found`.
@@ -174,7 +188,10 @@ impl<T> Space<T> {
             lease_ms: Option<u64>,
         }
         let fields = self.leased(entry).with("lease_ms", millis(lease));
-        let reply: Reply = self.command("space_renew", fields).await?;
+        let reply: Reply = self
+            .client
+            .request("space_renew", fields.finish()?, Kind::Renewal)
+            .await?;
         entry.version = reply.version;
         entry.leased_until = reply.leased_until;
         Ok(reply.lease_ms.map_or(lease, Duration::from_millis))
@@ -187,7 +204,21 @@ impl<T> Space<T> {
 
     /// Ends the lease now. The entry can be taken again after `delay`.
     pub async fn release_after(&self, entry: &Entry<T>, delay: Duration) -> Result<(), Error> {
+        self.send_release(entry, delay, None, false).await
+    }
+
+    /// With `error`, the grid counts a failure. `unlocks` says that the entry is a lock without a value.
+    pub(super) async fn send_release(
+        &self,
+        entry: &Entry<T>,
+        delay: Duration,
+        error: Option<&str>,
+        unlocks: bool,
+    ) -> Result<(), Error> {
         let fields = Options::new().delay(delay).add_to(self.leased(entry));
+        let fields = fields
+            .optional("error", error)
+            .optional("unlock", unlocks.then_some(true));
         let _: IgnoredAny = self.command("space_release", fields).await?;
         Ok(())
     }

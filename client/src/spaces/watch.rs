@@ -29,7 +29,7 @@ pub enum Change<T> {
     Removed {
         /// May be unknown to the watcher.
         key: String,
-        /// Such as `deleted`, `expired`, `taken`, `acknowledged` or `unmatched`.
+        /// Such as `deleted`, `expired`, `evicted`, `taken`, `acknowledged` or `unmatched`.
         reason: String,
     },
 }
