@@ -31,6 +31,14 @@ pub const LEVEL_LEASES: u16 = 33;
 pub const LEVEL_UNIT_CHANGES: u16 = 34;
 /// A refund or payout that was repeated between two restores is set off too.
 pub const LEVEL_REPEATED_RESTORES: u16 = 35;
+/// An outage postpones the ends of auctions, holds and passes, and a set-off does not depend on a restore's clock.
+pub const LEVEL_OUTAGES: u16 = 36;
+/// Changes only the applications.
+pub const LEVEL_PERSONS: u16 = 37;
+/// Spaces end their locks, count failures, set jobs aside, evict and limit owners. A service's heavy entity is throttled alone.
+pub const LEVEL_QUEUES: u16 = 38;
+/// The state hash covers the digests of spaces' values. Followers answer reads, and the log reuses segments without zeroing.
+pub const LEVEL_VALUE_DIGESTS: u16 = 39;
 
 /// The newest level of a grid without applications. Released grids of that kind are at level 30.
-pub const LEVEL_NEWEST: u16 = LEVEL_REPEATED_RESTORES;
+pub const LEVEL_NEWEST: u16 = LEVEL_VALUE_DIGESTS;

@@ -18,11 +18,14 @@ use crate::domain::records::{RECORD_PAGE_BYTES_MAX, RecordPage};
 use crate::domain::set::DomainSet;
 use crate::domain::unread_messages::{self, Unread};
 use crate::envelope::{Answer, Change, Command, Query, Reply};
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_NEWEST};
+use crate::feature_level::{
+    LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_NEWEST, LEVEL_VALUE_DIGESTS,
+};
 use crate::jobs::decode_result;
 use crate::messages::{self, DomainChange, DomainQuery, Done, Issued, Notice, Rejection, Task};
 use crate::suspension::{self, SuspensionSpace, WorkDetails};
-use crate::units::UnitsSpace;
+use crate::units::spaces::EntryChange;
+use crate::units::{self, UnitsSpace};
 
 /// The first field of a slot's encoding. The applications count their versions from 1, so neither space reads the other's slots.
 const SLOT_FORMAT: u16 = 101;
@@ -103,6 +106,13 @@ impl DomainSet<Change> for Platform {
     }
 }
 
+fn entry_change(Change::Domain(Named(change)): &Change) -> Option<&EntryChange> {
+    match &**change {
+        DomainChange::Units(units::Change::Space(change)) => Some(change),
+        _ => None,
+    }
+}
+
 impl SpaceView for NamedViews {
     fn slots(&self) -> Vec<Slot> {
         self.slots_with(&[])
@@ -146,8 +156,20 @@ impl Space for Platform {
         variant_path(&to_bytes(&issued.command).unwrap_or_default())
     }
 
-    fn heap_bytes_of(_: &Change, encoded_bytes: usize) -> usize {
-        size_of::<DomainChange>() + encoded_bytes
+    fn encode_for_hash(
+        feature_level: u16,
+        change: &Change,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CodecError> {
+        match entry_change(change).filter(|_| feature_level >= LEVEL_VALUE_DIGESTS) {
+            Some(change) => units::messages::encode_with_digest(change, out),
+            None => codec::encode_into(change, out),
+        }
+    }
+
+    fn heap_bytes_of(change: &Change, encoded_bytes: usize) -> usize {
+        let of_entry = |change| units::messages::heap_bytes_of(change, encoded_bytes);
+        size_of::<DomainChange>() + entry_change(change).map_or(encoded_bytes, of_entry)
     }
 
     fn feed_key(Change::Domain(Named(change)): &Change) -> FeedKey {

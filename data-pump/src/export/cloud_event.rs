@@ -16,7 +16,6 @@ use super::error::ExportError;
 use super::selection::Selection;
 use super::status::Gap;
 use crate::application::SqlApplication;
-use crate::pump::wall_clock_ms;
 
 /// The event that informs consumers of lost events. It needs no selection.
 const GAP_TYPE: &str = "export.gap";
@@ -85,6 +84,12 @@ struct EntryData<'a> {
     leased_until: Option<Moment>,
     #[serde(skip_serializing_if = "Option::is_none")]
     deliveries: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failures: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kind: Option<&'static str>,
 }
 
 /// Selects and encodes the events of one grid.
@@ -157,6 +162,9 @@ impl Encoder {
             expires_at: entry.expires_at.map(Moment),
             leased_until: entry.leased_until.map(Moment),
             deliveries: (entry.deliveries > 0).then_some(entry.deliveries),
+            failures: (entry.marks.failures > 0).then_some(entry.marks.failures),
+            error: entry.error.as_deref(),
+            kind: entry.marks.kind.name(),
         };
         let subject = format!("{space}/{}", entry.key).replace(is_noncharacter, "\u{FFFD}");
         Some(self.message(position, &name, Some((&subject, change.id)), data))
@@ -164,7 +172,7 @@ impl Encoder {
 
     /// The event that stands for a gap. Its `cursor` is the end of the gap's last entry, which no change event has.
     pub(super) fn gap(&self, cursor: Cursor, gap: Gap) -> Result<Message, ExportError> {
-        let now = Timestamp::from_millis(wall_clock_ms());
+        let now = grid::time::now();
         self.message((cursor, now), GAP_TYPE, None, gap)
     }
 

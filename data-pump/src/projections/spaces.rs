@@ -149,7 +149,7 @@ pub(crate) async fn delete_expired(connection: &mut PgConnection) -> sqlx::Resul
     sqlx::query_scalar(
         "WITH deleted AS (
              DELETE FROM space_history WHERE ctid = ANY (ARRAY(
-                 SELECT ctid FROM space_history WHERE keep_until <= now()
+                 SELECT ctid FROM space_history WHERE keep_until <= to_timestamp($2::bigint / 1000.0)
                  ORDER BY keep_until LIMIT $1 FOR UPDATE SKIP LOCKED))
              RETURNING partition, log_index, payload #>> '{Domain,Units,Space,is_exported}' = 'true' AS is_exported),
          marked AS (
@@ -159,6 +159,7 @@ pub(crate) async fn delete_expired(connection: &mut PgConnection) -> sqlx::Resul
          SELECT count(*) = $1 FROM deleted",
     )
     .bind(DELETED_ROWS_MAX)
+    .bind(grid::time::now_ms().cast_signed())
     .fetch_one(connection)
     .await
 }

@@ -71,6 +71,7 @@ pub struct Metrics {
     pub(crate) slow_disconnects: Counter,
     pub(crate) deliveries: Counter,
     pub(crate) direct_reads: Counter,
+    pub(crate) follower_reads: Counter,
     /// Updates that were merged for slow clients.
     pub(crate) merged: Counter,
     /// Events that are queued for slow clients.
@@ -103,6 +104,7 @@ impl Metrics {
             slow_disconnects: counter!("gateway_slow_disconnects_total"),
             deliveries: counter!("gateway_deliveries_total"),
             direct_reads: counter!("gateway_direct_reads_total"),
+            follower_reads: counter!("gateway_follower_reads_total"),
             merged: counter!("gateway_merged_deliveries_total"),
             waiting_events: gauge!("gateway_waiting_events"),
             resumes: ["gateway", "grid", "snapshot"]

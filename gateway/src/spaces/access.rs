@@ -5,16 +5,16 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use grid_core::{Cursor, PartitionId, Timestamp};
+use grid_core::{Cursor, Partition, PartitionId, Timestamp};
 use processing_unit::units::spaces::{
-    self, Action, Code, Done, Edit, Found, Permission, Read, Rejection, Space,
+    self, Action, Answer, Code, Done, Edit, EntryKind, Found, Permission, Read, Rejection, Space,
 };
 use processing_unit::units::{self, Kind, Role, Roles};
 use processing_unit::{Actor, LEVEL_LEASES, LEVEL_SPACES, UserId, messages};
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::errors::{failure_of, no_space};
+use super::errors::{failure_of, no_space, require_queues};
 use super::quota::{self, operations_of};
 use super::reads::expect_space_answer;
 use crate::auth::Caller;
@@ -190,6 +190,9 @@ impl Access {
         command
             .check()
             .map_err(|rejection| failure_of(rejection, self.caller.roles))?;
+        if command.needs_queues() {
+            require_queues(shared, "a touch, a retry, `kind` or `error`")?;
+        }
         match self.metered {
             Some(caller) => Box::pin(self.send_metered(shared, caller, key, command)).await,
             None => self.send(shared, key, command).await,
@@ -316,6 +319,7 @@ impl Access {
             condition: None,
             edit: Edit::Confirm { version },
             delay_ms: None,
+            kind: EntryKind::Plain,
         }));
         match self.submit(shared, None, command).await?.0 {
             Err(rejection) if rejection.code != Code::LeaseLost => {
@@ -368,6 +372,7 @@ impl Access {
                 condition,
                 edit: Edit::Write { value, ttl_ms },
                 delay_ms: None,
+                kind: EntryKind::Plain,
             }) => {
                 let hash = xxh3_64(value.as_str().as_bytes());
                 operation.json(&(&key.text, condition, ttl_ms, hash))
@@ -376,7 +381,7 @@ impl Access {
         };
         Ok(match &command.action {
             // Shedding these would let leases lapse, and so add work under overload.
-            Action::One(one) if quota::needs_lease(one) => operation.draining(),
+            Action::One(one) if one.edit.needs_lease() => operation.draining(),
             _ => operation,
         })
     }
@@ -399,29 +404,50 @@ impl Access {
     /// A linearizable [`Read::Entry`], if this node holds the partition's lease.
     pub(super) fn read_local(&self, shared: &Shared, id: Uuid) -> Option<Result<Found, Failure>> {
         let partition = shared.grid.layout.partition_of(id);
-        let answer = shared.grid.client.read_under_lease(partition, |state| {
-            let request = self.request(Read::Entry(id), grid::Read::Linearizable);
-            Some(expect_space_answer(
-                shared.kind.units(state)?.query(&request),
-            ))
-        })??;
+        let answer = shared
+            .grid
+            .client
+            .read_under_lease(partition, |state| self.read_from(shared, state, id))??;
         Some(answer.and_then(|answer| self.finish(shared, Kind::Query, answer)))
     }
 
-    /// A linearizable [`Read::Entry`] that shares its query with concurrent ones.
+    /// A linearizable [`Read::Entry`] that shares a message to the leader with concurrent ones.
     pub(super) async fn read_queued(&self, shared: &Shared, id: Uuid) -> Result<Found, Failure> {
-        let reads = &shared.entry_reads;
-        let answer = reads
-            .read(&shared.grid, &self.space.name, &self.caller, id)
-            .await?;
+        let partition = shared.grid.layout.partition_of(id);
+        let local = shared
+            .grid
+            .client
+            .read_on_follower(partition, |state| self.read_from(shared, state, id));
+        let answer = match local.await.flatten() {
+            Some(answer) => answer.inspect(|_| shared.metrics.follower_reads.increment(1))?,
+            None => {
+                shared
+                    .entry_reads
+                    .read(&shared.grid, &self.space.name, &self.caller, id)
+                    .await?
+            }
+        };
         self.finish(shared, Kind::Query, answer)
+    }
+
+    fn read_from(
+        &self,
+        shared: &Shared,
+        state: &dyn Partition,
+        id: Uuid,
+    ) -> Option<Result<Answer, Failure>> {
+        let request = self.request(Read::Entry(id), grid::Read::Linearizable);
+        Some(expect_space_answer(
+            shared.kind.units(state)?.query(&request),
+        ))
     }
 
     fn request(&self, read: Read, consistency: grid::Read) -> units::Query {
         units::Query::Space(spaces::Query {
             space: self.space.name.clone(),
             caller: self.caller.clone(),
-            stale_at: matches!(consistency, grid::Read::Stale).then(now),
+            stale_at: grid::time::if_agreed()
+                .or_else(|| matches!(consistency, grid::Read::Stale).then(now)),
             read,
         })
     }

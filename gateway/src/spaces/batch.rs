@@ -14,7 +14,8 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::access::Access;
 use super::calls::{
-    LEASE_MS, REQUEST_BYTES_MAX, command, operation, parse_number, parse_value, written,
+    LEASE_MS, REQUEST_BYTES_MAX, SpaceKind, command, kind_of, operation, parse_number, parse_value,
+    release_or_failure, written,
 };
 use super::errors::with_batch_position;
 use super::quota::bytes_of;
@@ -43,10 +44,12 @@ enum SpaceOperationKind {
     Ack,
     Renew,
     Release,
+    Touch,
+    Retry,
 }
 
 // Not a tagged enum, whose deserialiser would round numbers.
-/// An operation, with the fields of the call of that name. A check only tests `if_version`.
+/// An operation, with the fields of the call of that name. A check only tests `if_version`, and a retry revives a dead job.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct SpaceOperation {
@@ -68,6 +71,8 @@ struct SpaceOperation {
     version: Option<u64>,
     lease_ms: Option<u64>,
     delay_ms: Option<u64>,
+    kind: Option<SpaceKind>,
+    error: Option<String>,
 }
 
 fn also_null<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<RawValue>>, D::Error> {
@@ -101,9 +106,14 @@ impl SpaceOperation {
             SpaceOperationKind::Ack => Edit::Ack {
                 version: required(&mut self.version, "version")?,
             },
-            SpaceOperationKind::Release => Edit::Release {
-                version: required(&mut self.version, "version")?,
+            SpaceOperationKind::Release => release_or_failure(
+                required(&mut self.version, "version")?,
+                self.error.take().as_deref(),
+            ),
+            SpaceOperationKind::Touch => Edit::Touch {
+                ttl_ms: self.ttl_ms.take(),
             },
+            SpaceOperationKind::Retry => Edit::Retry,
             SpaceOperationKind::Renew => Edit::Renew {
                 version: required(&mut self.version, "version")?,
                 lease_ms: self.lease_ms.take().unwrap_or(LEASE_MS),
@@ -117,10 +127,14 @@ impl SpaceOperation {
             ("ttl_ms", self.ttl_ms.is_some()),
             ("version", self.version.is_some()),
             ("lease_ms", self.lease_ms.is_some()),
+            ("error", self.error.is_some()),
         ];
         match unused.into_iter().find(|(_, is_given)| *is_given) {
             Some((name, _)) => Err(Failure::bad_request(format!("this `op` takes no `{name}`"))),
-            None => operation(space, &self.key, self.if_version, self.delay_ms, edit),
+            None => Ok(Operation {
+                kind: kind_of(self.kind),
+                ..operation(space, &self.key, self.if_version, self.delay_ms, edit)?
+            }),
         }
     }
 }

@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::http::Method;
 use processing_unit::units::Json;
-use processing_unit::units::limits::VALUE_BYTES_MAX;
+use processing_unit::units::limits::{JOB_ERROR_BYTES_MAX, VALUE_BYTES_MAX};
 use processing_unit::units::spaces::{
-    Action, Done, Edit, Found, Key, Operation, Permission, Precondition, Read, Written,
+    Action, Done, Edit, EntryKind, Found, Key, Operation, Permission, Precondition, Read, Written,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -14,7 +14,10 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::access::Access;
-use super::views::{ReadReply, SpaceDeleted, SpaceEntry, SpaceFound, SpaceLease, SpaceWritten};
+use super::errors::has_queues;
+use super::views::{
+    ReadReply, SpaceDeleted, SpaceEntry, SpaceFound, SpaceLease, SpaceTouched, SpaceWritten,
+};
 use crate::calls::Permission::PublicByDefault;
 use crate::calls::{
     Call, CallContext, CallResponse, CallResult, Decoded, Input, RawRequest, Serve,
@@ -65,6 +68,12 @@ pub(super) fn single_entry_calls() -> Vec<Call> {
             "/v1/space-increments",
             "Add to a number in an entry of a space.",
             increment,
+        ),
+        command(
+            "space_touch",
+            "/v1/space-touches",
+            "Restart the lifetime of an entry, and keep its value and version.",
+            touch,
         ),
         command(
             "space_ack",
@@ -147,6 +156,34 @@ pub(super) fn parse_number(by: &RawValue) -> Result<Json, Failure> {
     }
 }
 
+/// The kinds that a write can give an entry.
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum SpaceKind {
+    /// Only a take that names its key gets it, so no worker mistakes it for a job.
+    Result,
+    /// No take gets it until it is retried.
+    Dead,
+}
+
+pub(super) const fn kind_of(sent: Option<SpaceKind>) -> EntryKind {
+    match sent {
+        None => EntryKind::Plain,
+        Some(SpaceKind::Result) => EntryKind::Result,
+        Some(SpaceKind::Dead) => EntryKind::Dead,
+    }
+}
+
+/// A failure must be recorded whatever its text, so that is cut and cleaned instead of rejected.
+pub(super) fn release_or_failure(version: u64, error: Option<&str>) -> Edit {
+    let Some(error) = error else {
+        return Edit::Release { version };
+    };
+    let kept = &error[..error.floor_char_boundary(JOB_ERROR_BYTES_MAX)];
+    let error = kept.replace(|one: char| one.is_control() && one != '\n', " ");
+    Edit::Fail { version, error }
+}
+
 pub(super) fn operation(
     space: &str,
     key: &str,
@@ -157,8 +194,10 @@ pub(super) fn operation(
     Ok(Operation {
         key: Key::new(space, key).map_err(Failure::bad_request)?,
         condition: if_version.map(|version| Precondition::OneOf(vec![version])),
+        // A failure without a delay gets the default one.
+        delay_ms: delay_ms.filter(|ms| *ms > 0 || matches!(edit, Edit::Fail { .. })),
         edit,
-        delay_ms: delay_ms.filter(|ms| *ms > 0),
+        kind: EntryKind::Plain,
     })
 }
 
@@ -170,22 +209,16 @@ pub(super) fn written(done: Done) -> Result<Written, Failure> {
     }
 }
 
-/// `edit` runs once the caller is admitted, because a value with exponents grows when it is normalised.
+/// `build` runs once the caller is admitted, because a value with exponents grows when it is normalised.
 async fn change<T: From<Written>>(
     context: &CallContext<'_>,
     permission: Permission,
-    (space, key, if_version): (&str, &str, Option<u64>),
-    delay_ms: Option<u64>,
-    edit: impl FnOnce() -> Result<Edit, Failure>,
+    (space, key): (&str, &str),
+    build: impl FnOnce() -> Result<Operation, Failure>,
 ) -> Result<T, Failure> {
     let access = Access::of(context.shared, &context.by.caller, space, permission, key).await?;
-    let action = Action::One(operation(space, key, if_version, delay_ms, edit()?)?);
-    written(
-        access
-            .execute(context.shared, context.by.key, action)
-            .await?,
-    )
-    .map(T::from)
+    let done = access.execute(context.shared, context.by.key, Action::One(build()?));
+    written(done.await?).map(T::from)
 }
 
 pub(crate) async fn read_entry(
@@ -256,6 +289,8 @@ struct SpaceWrite {
     if_version: Option<u64>,
     /// How long the entry cannot be taken.
     delay_ms: Option<u64>,
+    /// Keeps workers from taking the entry.
+    kind: Option<SpaceKind>,
 }
 
 async fn write(
@@ -263,17 +298,20 @@ async fn write(
     (): (),
     sent: SpaceWrite,
 ) -> Result<SpaceWritten, Failure> {
-    let (value, ttl_ms) = (sent.value, sent.ttl_ms);
-    let edit =
-        move || parse_value("`value`", value.get()).map(|value| Edit::Write { value, ttl_ms });
-    change(
-        &context,
-        Permission::Write,
-        (&sent.space, &sent.key, sent.if_version),
-        sent.delay_ms,
-        edit,
-    )
-    .await
+    let (space, key, json, ttl_ms) = (&sent.space, &sent.key, sent.value, sent.ttl_ms);
+    let build = move || {
+        let value = parse_value("`value`", json.get())?;
+        let mut write = operation(
+            space,
+            key,
+            sent.if_version,
+            sent.delay_ms,
+            Edit::Write { value, ttl_ms },
+        )?;
+        write.kind = kind_of(sent.kind);
+        Ok(write)
+    };
+    change(&context, Permission::Write, (space, key), build).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -290,15 +328,8 @@ async fn delete(
     (): (),
     sent: SpaceDelete,
 ) -> Result<SpaceDeleted, Failure> {
-    let edit = || Ok(Edit::Delete);
-    change(
-        &context,
-        Permission::Write,
-        (&sent.space, &sent.key, sent.if_version),
-        None,
-        edit,
-    )
-    .await
+    let build = || operation(&sent.space, &sent.key, sent.if_version, None, Edit::Delete);
+    change(&context, Permission::Write, (&sent.space, &sent.key), build).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -320,17 +351,18 @@ async fn patch(
     (): (),
     sent: SpacePatch,
 ) -> Result<SpaceWritten, Failure> {
-    let (json, ttl_ms) = (sent.patch, sent.ttl_ms);
-    let edit =
-        move || parse_value("`patch`", json.get()).map(|patch| Edit::Patch { patch, ttl_ms });
-    change(
-        &context,
-        Permission::Write,
-        (&sent.space, &sent.key, sent.if_version),
-        None,
-        edit,
-    )
-    .await
+    let (space, key, json, ttl_ms) = (&sent.space, &sent.key, sent.patch, sent.ttl_ms);
+    let build = move || {
+        let patch = parse_value("`patch`", json.get())?;
+        operation(
+            space,
+            key,
+            sent.if_version,
+            None,
+            Edit::Patch { patch, ttl_ms },
+        )
+    };
+    change(&context, Permission::Write, (space, key), build).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -354,16 +386,47 @@ async fn increment(
     (): (),
     sent: SpaceIncrement,
 ) -> Result<SpaceWritten, Failure> {
-    let (field, by, ttl_ms) = (sent.field, sent.by, sent.ttl_ms);
-    let edit = move || parse_number(&by).map(|by| Edit::Increment { field, by, ttl_ms });
-    change(
-        &context,
-        Permission::Write,
-        (&sent.space, &sent.key, sent.if_version),
-        None,
-        edit,
-    )
-    .await
+    let (space, key, field, ttl_ms) = (&sent.space, &sent.key, sent.field, sent.ttl_ms);
+    let build = move || {
+        let by = parse_number(&sent.by)?;
+        operation(
+            space,
+            key,
+            sent.if_version,
+            None,
+            Edit::Increment { field, by, ttl_ms },
+        )
+    };
+    change(&context, Permission::Write, (space, key), build).await
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SpaceTouch {
+    space: String,
+    key: String,
+    /// The lifetime from now, in place of the space's default. 0 means no expiry. Without either, the deadline stays.
+    ttl_ms: Option<u64>,
+    /// The version that the entry must have.
+    if_version: Option<u64>,
+}
+
+async fn touch(
+    context: CallContext<'_>,
+    (): (),
+    sent: SpaceTouch,
+) -> Result<SpaceTouched, Failure> {
+    let ttl_ms = sent.ttl_ms;
+    let build = || {
+        operation(
+            &sent.space,
+            &sent.key,
+            sent.if_version,
+            None,
+            Edit::Touch { ttl_ms },
+        )
+    };
+    change(&context, Permission::Write, (&sent.space, &sent.key), build).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -381,15 +444,8 @@ async fn ack(
     sent: SpaceLeaseEnd,
 ) -> Result<SpaceDeleted, Failure> {
     let version = sent.version;
-    let edit = || Ok(Edit::Ack { version });
-    change(
-        &context,
-        Permission::Take,
-        (&sent.space, &sent.key, None),
-        None,
-        edit,
-    )
-    .await
+    let build = || operation(&sent.space, &sent.key, None, None, Edit::Ack { version });
+    change(&context, Permission::Take, (&sent.space, &sent.key), build).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -399,8 +455,12 @@ struct SpaceRelease {
     key: String,
     /// The version from the take, or from the holder's latest write.
     version: u64,
-    /// How long the entry cannot be taken.
+    /// How long the entry cannot be taken. After an `error`, the default doubles from 1 to 256 seconds.
     delay_ms: Option<u64>,
+    /// Counts a failed attempt. The entry keeps the first 1,024 bytes of this text.
+    error: Option<String>,
+    /// Says that the entry was taken as a lock, and had no value. Only grids below feature level 38 need it to delete the entry.
+    unlock: Option<bool>,
 }
 
 async fn release(
@@ -408,16 +468,25 @@ async fn release(
     (): (),
     sent: SpaceRelease,
 ) -> Result<SpaceLease, Failure> {
-    let version = sent.version;
-    let edit = || Ok(Edit::Release { version });
-    change(
-        &context,
-        Permission::Take,
-        (&sent.space, &sent.key, None),
-        sent.delay_ms,
-        edit,
-    )
-    .await
+    let (shared, space, key) = (context.shared, &sent.space, &sent.key);
+    let access = Access::of(shared, &context.by.caller, space, Permission::Take, key).await?;
+    let edit = release_or_failure(sent.version, sent.error.as_deref());
+    let release = operation(space, key, None, sent.delay_ms, edit)?;
+    let done = match has_queues(shared) {
+        true => written(
+            access
+                .execute(shared, context.by.key, Action::One(release))
+                .await?,
+        ),
+        false => {
+            let unlocks = sent.unlock == Some(true);
+            Box::pin(super::before_queues::release(
+                &context, &access, release, unlocks,
+            ))
+            .await
+        }
+    };
+    done.map(SpaceLease::from)
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -437,13 +506,27 @@ async fn renew(
     sent: SpaceRenewal,
 ) -> Result<SpaceLease, Failure> {
     let (version, lease_ms) = (sent.version, sent.lease_ms.unwrap_or(LEASE_MS));
-    let edit = || Ok(Edit::Renew { version, lease_ms });
-    change(
-        &context,
-        Permission::Take,
-        (&sent.space, &sent.key, None),
-        None,
-        edit,
-    )
-    .await
+    let build = || {
+        operation(
+            &sent.space,
+            &sent.key,
+            None,
+            None,
+            Edit::Renew { version, lease_ms },
+        )
+    };
+    change(&context, Permission::Take, (&sent.space, &sent.key), build).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_failure_keeps_a_delay_of_zero() {
+        for (error, delay_ms) in [(None, None), (Some("boom"), Some(0))] {
+            let release = operation("jobs", "a", None, Some(0), release_or_failure(1, error));
+            assert_eq!(release.expect("an operation").delay_ms, delay_ms);
+        }
+    }
 }

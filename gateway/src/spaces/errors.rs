@@ -1,11 +1,13 @@
 //! Converts the rejections of spaces into the errors that clients get.
 
+use processing_unit::LEVEL_QUEUES;
 use processing_unit::units::Roles;
 use processing_unit::units::spaces::{Code, Rejection};
 use serde_json::json;
 
 use crate::failure::{Detail, Failure};
 use crate::protocol::code::ErrorCode;
+use crate::shared::Shared;
 use crate::units::denied;
 
 pub(super) const VERSION_CONFLICT: &str = "version_conflict";
@@ -34,6 +36,19 @@ pub(crate) fn no_space(name: &str, advice: &str) -> Failure {
 
 pub(crate) fn no_entry() -> Failure {
     missing("entry", "the space has no entry with this key".to_owned())
+}
+
+pub(super) fn has_queues(shared: &Shared) -> bool {
+    shared.grid.client.feature_level() >= LEVEL_QUEUES
+}
+
+/// Rejects a request that older nodes would misread.
+pub(super) fn require_queues(shared: &Shared, what: &str) -> Result<(), Failure> {
+    has_queues(shared).then_some(()).ok_or_else(|| {
+        Failure::bad_request(format!(
+            "{what} needs a newer feature level: upgrade every node, then run `grid upgrade finish`"
+        ))
+    })
 }
 
 /// The error for a caller with these roles.

@@ -4,7 +4,9 @@
 
 mod access;
 pub mod batch;
+mod before_queues;
 mod calls;
+mod count;
 pub(crate) mod direct_read;
 pub(crate) mod errors;
 pub(crate) mod query;
@@ -24,6 +26,6 @@ use crate::calls::Call;
 
 pub fn calls() -> Vec<Call> {
     let mut all = calls::single_entry_calls();
-    all.extend([batch::call(), query::call(), take::call()]);
+    all.extend([batch::call(), query::call(), count::call(), take::call()]);
     all
 }

@@ -4,7 +4,7 @@
 use axum::http::{Method, Uri};
 use futures_util::{StreamExt as _, stream};
 use processing_unit::units::limits::{FIND_ROWS_MAX, PAYLOAD_BYTES_MAX};
-use processing_unit::units::spaces::{Filter, Found, Page, Permission, Read};
+use processing_unit::units::spaces::{Filter, Found, Page, Permission, Read, State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -13,6 +13,7 @@ use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::access::Access;
+use super::errors::require_queues;
 use super::views::{ENTRY_OVERHEAD_BYTES, SpaceEntry};
 use crate::calls::Permission::PublicByDefault;
 use crate::calls::{Call, CallContext, Cost, Decoded, RawRequest};
@@ -57,6 +58,46 @@ pub(crate) struct SpaceQuery {
     after: Option<String>,
     /// Whether the highest entry comes first.
     reverse: Option<bool>,
+    /// Selects only the entries in this state.
+    state: Option<SpaceState>,
+}
+
+/// The state of an entry, as in the reply of `space_count`.
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum SpaceState {
+    Waiting,
+    Delayed,
+    Leased,
+    Dead,
+    Result,
+}
+
+impl From<SpaceState> for State {
+    fn from(state: SpaceState) -> Self {
+        match state {
+            SpaceState::Waiting => Self::Waiting,
+            SpaceState::Delayed => Self::Delayed,
+            SpaceState::Leased => Self::Leased,
+            SpaceState::Dead => Self::Dead,
+            SpaceState::Result => Self::Result,
+        }
+    }
+}
+
+pub(super) fn conditions_in_url(text: Option<String>) -> Result<Option<Box<RawValue>>, Failure> {
+    let advice =
+        r#"`where` must be JSON, such as {"state":"new"}: with curl, use -G --data-urlencode"#;
+    let conditions = text.map(RawValue::from_string).transpose();
+    conditions.map_err(|_| Failure::bad_request(advice))
+}
+
+/// One routing key for each partition that can have matches.
+pub(super) fn home_keys_of(shared: &Shared, space: &str, filter: &Filter) -> Vec<Uuid> {
+    match filter.route(space) {
+        Some(home) => vec![home],
+        None => shared.units.home_keys.clone(),
+    }
 }
 
 /// A page of a space's entries.
@@ -109,22 +150,21 @@ impl SpaceQuery {
             limit: Option<u32>,
             after: Option<String>,
             reverse: Option<bool>,
+            state: Option<SpaceState>,
             partial: Option<bool>,
         }
 
         let sent: InUrl = RawRequest::Query(uri).read_with_hints()?;
         let space = sent.space.xor(in_path.map(str::to_owned));
-        let conditions = sent.conditions.map(RawValue::from_string).transpose();
-        let advice =
-            r#"`where` must be JSON, such as {"state":"new"}: with curl, use -G --data-urlencode"#;
         let query = Self {
             space: space
                 .ok_or_else(|| Failure::bad_request("the URL must name the `space` once"))?,
             prefix: sent.prefix,
-            conditions: conditions.map_err(|_| Failure::bad_request(advice))?,
+            conditions: conditions_in_url(sent.conditions)?,
             limit: sent.limit,
             after: sent.after,
             reverse: sent.reverse,
+            state: sent.state,
         };
         Ok(match sent.partial {
             Some(true) => (query, Coverage::partial()),
@@ -159,17 +199,17 @@ impl SpaceQuery {
         let after = after
             .map(|cursor| cursor.strip_prefix(tag.as_str()).ok_or_else(invalid_cursor))
             .transpose()?;
-        let home_keys = match filter.route(&self.space) {
-            Some(home) => vec![home],
-            None => shared.units.home_keys.clone(),
-        };
+        if self.state.is_some() {
+            require_queues(shared, "`state`")?;
+        }
         let search = Search {
             shared,
             access,
             coverage,
-            home_keys,
+            home_keys: home_keys_of(shared, &self.space, &filter),
             filter,
             reverse,
+            state: self.state.map(State::from),
         };
         let (page, missing) = search.fill(after, limit).await?;
         let page = SpacePage {
@@ -184,10 +224,10 @@ struct Search<'a> {
     shared: &'a Shared,
     access: &'a Access,
     coverage: Coverage,
-    /// One routing key for each partition to query.
     home_keys: Vec<Uuid>,
     filter: Filter,
     reverse: bool,
+    state: Option<State>,
 }
 
 impl Search<'_> {
@@ -228,6 +268,7 @@ impl Search<'_> {
                 after: after.map(str::to_owned),
                 reverse: self.reverse,
                 limit: rows_each,
+                state: self.state,
             };
             let query = self
                 .access
@@ -253,8 +294,9 @@ impl Search<'_> {
 fn truncate_to_fit(page: &mut Page) -> bool {
     let mut bytes = 0;
     let first_excess = page.rows.iter().position(|row| {
-        // Escapes can double a key.
-        bytes += ENTRY_OVERHEAD_BYTES + 2 * row.entry.key.len() + row.entry.value.as_str().len();
+        // Escapes can double a key and an error.
+        let texts = row.entry.key.len() + row.entry.error.as_ref().map_or(0, String::len);
+        bytes += ENTRY_OVERHEAD_BYTES + 2 * texts + row.entry.value.as_str().len();
         bytes > ITEMS_BYTES_MAX
     });
     if let Some(count) = first_excess {

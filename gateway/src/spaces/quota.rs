@@ -33,15 +33,8 @@ pub(super) fn bytes_of(operation: &Operation) -> usize {
     operation.key.text.len() + payload
 }
 
-pub(super) fn needs_lease(operation: &Operation) -> bool {
-    matches!(
-        operation.edit,
-        Edit::Ack { .. } | Edit::Release { .. } | Edit::Renew { .. } | Edit::Confirm { .. }
-    )
-}
-
 fn is_free(operation: &Operation) -> bool {
-    needs_lease(operation) || matches!(operation.edit, Edit::Delete | Edit::Check)
+    operation.edit.needs_lease() || matches!(operation.edit, Edit::Delete | Edit::Check)
 }
 
 /// The key and the version with which a holder would update its entry.
@@ -55,7 +48,7 @@ fn named_version(operation: &Operation) -> Option<(&str, u64)> {
 
 fn ended_lease(operation: &Operation) -> Option<(&str, u64)> {
     match operation.edit {
-        Edit::Ack { version } | Edit::Release { version } => {
+        Edit::Ack { version } | Edit::Release { version } | Edit::Fail { version, .. } => {
             Some((operation.key.text.as_str(), version))
         }
         _ => None,
@@ -94,7 +87,7 @@ pub(super) async fn charge(
     }
     let bytes: usize = operations.iter().map(bytes_of).sum();
     let charged = units::charge(shared, caller, unit, bytes).await;
-    if charged.is_ok() || !operations.iter().any(needs_lease) {
+    if charged.is_ok() || !operations.iter().any(|one| one.edit.needs_lease()) {
         return charged;
     }
     // The lease is not checked here, so that a retry still gets the reply of the batch that has ended it.

@@ -1,4 +1,4 @@
-//! Combines concurrent reads of entries into one query for each partition.
+//! Combines concurrent reads of entries into one query for each partition, if no local replica can answer them.
 //!
 //! A read is sent at once if its partition has no query in flight. Otherwise it waits, with later reads, for that query to return.
 //! No read joins a query that has been sent, so each stays linearizable. The gateway's admission limits the waiting reads.
@@ -39,7 +39,7 @@ impl Batch {
         let query = units::Query::Space(Query {
             space: self.space,
             caller: self.caller,
-            stale_at: None,
+            stale_at: grid::time::if_agreed(),
             read: Read::Entries(ids),
         });
         let result = query_latest(grid, query).await;

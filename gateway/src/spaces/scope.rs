@@ -23,7 +23,7 @@ pub(super) fn partitions_of(
 pub(super) fn plan_of(access: &Access, filter: &Filter) -> Result<Plan, Failure> {
     let indexes = access.space.entity.indexes().map(|(_, _, index)| index);
     filter
-        .plan(indexes)
+        .plan_reading(indexes)
         .map_err(|rejection| failure_of(rejection, access.caller.roles))
 }
 

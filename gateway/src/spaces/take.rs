@@ -28,6 +28,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::access::Access;
 use super::calls::{LEASE_MS, command};
+use super::errors::has_queues;
 use super::scope::{is_transient, partitions_of, plan_of};
 use super::views::{SpaceEntry, SpaceFound};
 use crate::calls::{Call, CallContext, Requester};
@@ -91,8 +92,10 @@ struct SpaceTake {
     lease_ms: Option<u64>,
     /// How long to wait for an entry: 0 (the default) to 60000.
     wait_ms: Option<u64>,
-    /// For a lock, with `key` and `lease_ms`: an absent entry is created as null, without an expiry. Needs the right to write.
+    /// For a lock, with `key` and `lease_ms`: an absent entry exists as null until the lease ends. Needs the right to write.
     create: Option<bool>,
+    /// For a worker that renews a `tentative` entry before it starts the job. A delivery that never arrives is then no attempt.
+    tentative: Option<bool>,
 }
 
 fn serve(context: CallContext<'_>, (): (), sent: SpaceTake) -> Pending<'_, SpaceFound> {
@@ -166,6 +169,7 @@ struct Taker<'a> {
     arrived: Instant,
     order: Order,
     creates: bool,
+    is_tentative: bool,
     /// Only the first attempt counts towards the quota.
     is_charged: AtomicBool,
 }
@@ -232,6 +236,8 @@ impl<'a> Taker<'a> {
             arrived: Instant::now(),
             order,
             creates,
+            // Below that level no space limits attempts.
+            is_tentative: sent.tentative == Some(true) && has_queues(shared),
             is_charged: AtomicBool::new(false),
         })
     }
@@ -341,6 +347,7 @@ impl<'a> Taker<'a> {
             Some(key) => Plan {
                 index: None,
                 bounds: key.text.as_bytes().to_vec()..format!("{}\0", key.text).into_bytes(),
+                key_prefix: String::new(),
             },
             None if self.filter.conditions.is_empty() => plan_of(&self.access, &self.filter)?,
             None => {
@@ -527,6 +534,7 @@ impl<'a> Taker<'a> {
                 will_retry,
                 waiter: (self.order != Order::Race && will_retry && waited < self.wait)
                     .then_some(waiter),
+                is_tentative: self.is_tentative,
             };
             let (access, action) = (&self.access, Action::Take(take));
             let done = match self.is_charged.swap(true, Ordering::Relaxed) {

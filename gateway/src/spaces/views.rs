@@ -1,7 +1,7 @@
 //! The replies of spaces on the wire.
 
 use processing_unit::units::Json;
-use processing_unit::units::spaces::{Edit, Entry, Written};
+use processing_unit::units::spaces::{Attempt, Edit, Entry, Written};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -9,8 +9,8 @@ use serde_json::Value;
 use crate::calls::CallResponse;
 use crate::convert::time;
 
-/// The size of an entry's JSON without its key and value.
-pub(super) const ENTRY_OVERHEAD_BYTES: usize = 160;
+/// The size of an entry's JSON without its key, value and error.
+pub(super) const ENTRY_OVERHEAD_BYTES: usize = 224;
 
 /// An entry of a space.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -27,9 +27,21 @@ pub(crate) struct SpaceEntry {
     /// Until this time, it is leased or delayed, and cannot be taken.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) leased_until: Option<String>,
-    /// How often it was leased.
+    /// How often it was leased since it was written as a new job.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deliveries: Option<u32>,
+    /// The job's failed attempts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failures: Option<u32>,
+    /// The error of the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+    /// `result`, `dead`, or `lock` for a lock without a value. Absent for all other entries.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kind: Option<&'static str>,
+    /// True until its taker renews the lease, which starts the attempt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tentative: Option<bool>,
 }
 
 impl From<Entry> for SpaceEntry {
@@ -41,6 +53,10 @@ impl From<Entry> for SpaceEntry {
             expires_at: entry.expires_at.map(time),
             leased_until: entry.leased_until.map(time),
             deliveries: (entry.deliveries > 0).then_some(entry.deliveries),
+            failures: (entry.marks.failures > 0).then_some(entry.marks.failures),
+            error: entry.error,
+            kind: entry.marks.kind.name(),
+            tentative: (entry.marks.attempt == Attempt::Tentative).then_some(true),
         }
     }
 }
@@ -83,6 +99,10 @@ impl CallResponse for ReadReply {
             entry.leased_until.as_ref(),
         )?;
         append(&mut json, r#","deliveries":"#, entry.deliveries.as_ref())?;
+        append(&mut json, r#","failures":"#, entry.failures.as_ref())?;
+        append(&mut json, r#","error":"#, entry.error.as_ref())?;
+        append(&mut json, r#","kind":"#, entry.kind.as_ref())?;
+        append(&mut json, r#","tentative":"#, entry.tentative.as_ref())?;
         json.extend_from_slice(b"}}");
         Some(json)
     }
@@ -128,9 +148,28 @@ impl From<Written> for SpaceDeleted {
     }
 }
 
+/// The result of a touch.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SpaceTouched {
+    /// False if the entry is absent.
+    touched: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at: Option<String>,
+}
+
+impl From<Written> for SpaceTouched {
+    fn from(written: Written) -> Self {
+        Self {
+            touched: written.existed,
+            expires_at: written.expires_at.map(time),
+        }
+    }
+}
+
 /// The result of a renewal or a release.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct SpaceLease {
+    /// 0 after the release of a lock without a value.
     version: u64,
     /// After a release: the end of the delay, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -157,6 +196,11 @@ pub(super) enum SpaceResult {
     Written(SpaceWritten),
     Deleted(SpaceDeleted),
     Lease(SpaceLease),
+    Touched(SpaceTouched),
+    Retried {
+        /// False unless the entry was a dead job.
+        retried: bool,
+    },
     Checked {},
 }
 
@@ -168,7 +212,13 @@ impl SpaceResult {
                 |done| Self::Written(done.into())
             }
             Edit::Delete | Edit::Ack { .. } => |done| Self::Deleted(done.into()),
-            Edit::Renew { .. } | Edit::Release { .. } => |done| Self::Lease(done.into()),
+            Edit::Renew { .. } | Edit::Release { .. } | Edit::Fail { .. } => {
+                |done| Self::Lease(done.into())
+            }
+            Edit::Touch { .. } => |done| Self::Touched(done.into()),
+            Edit::Retry => |done| Self::Retried {
+                retried: done.existed,
+            },
             Edit::Check | Edit::Confirm { .. } => |_| Self::Checked {},
         }
     }
@@ -188,6 +238,10 @@ mod tests {
                 expires_at: deliveries.map(|_| "later".to_owned()),
                 leased_until: deliveries.map(|_| "soon".to_owned()),
                 deliveries,
+                failures: deliveries,
+                error: deliveries.map(|_| "a\nb".to_owned()),
+                kind: deliveries.map(|_| "dead"),
+                tentative: deliveries.map(|_| true),
             });
             let reply = ReadReply(SpaceFound { entry });
             let expected = serde_json::to_vec(&reply.0).expect("JSON");

@@ -48,6 +48,40 @@ pub(crate) trait Listener: Debug + Send + Sync {
     fn freshness_changed(&self) {}
 }
 
+/// Follows the keys with a plan's prefix, and passes on the changes that lie in its range too. Many owners watch the same range,
+/// so filing them under that would compare each change with all of them.
+#[derive(Debug)]
+struct Narrowed {
+    plan: Plan,
+    listener: Arc<dyn Listener>,
+}
+
+impl Listener for Narrowed {
+    fn notify(&self, matched: &Matched<'_>) {
+        let ([was_inside, is_inside], own_json) =
+            (self.plan.matches(matched.change), OnceCell::new());
+        if was_inside || is_inside {
+            self.listener.notify(&Matched {
+                is_inside,
+                json: if is_inside == matched.is_inside {
+                    matched.json
+                } else {
+                    &own_json
+                },
+                ..*matched
+            });
+        }
+    }
+
+    fn interrupt(&self, partition: PartitionId, cause: Interruption) {
+        self.listener.interrupt(partition, cause);
+    }
+
+    fn freshness_changed(&self) {
+        self.listener.freshness_changed();
+    }
+}
+
 /// The listeners of one index.
 #[derive(Debug, Default)]
 struct Ranges(BTreeMap<RangeKey, (Bounds, Arc<dyn Listener>)>);
@@ -98,6 +132,10 @@ impl SpaceListeners {
         plan: &Plan,
         listener: Arc<dyn Listener>,
     ) -> Registration {
+        if !plan.key_prefix.is_empty() {
+            let (keys, plan) = (Plan::of_prefix(&plan.key_prefix), plan.clone());
+            return self.add(space, &keys, Arc::new(Narrowed { plan, listener }));
+        }
         let ends = plan.bounds.start.iter().zip(&plan.bounds.end);
         let length = ends.take_while(|(start, end)| start == end).count();
         let number = self.next.fetch_add(1, Ordering::Relaxed);
@@ -254,6 +292,7 @@ mod tests {
                 let plan = Plan {
                     index: None,
                     bounds: start.clone()..end.clone(),
+                    key_prefix: String::new(),
                 };
                 registrations.push(all.add("jobs", &plan, Arc::new(Unused)));
                 ranges.push(plan.bounds);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use grid_core::PartitionId;
 use processing_unit::units::limits::OWN_ROLES_MAX;
 use processing_unit::units::{self, Limits, Roles};
-use processing_unit::{LEVEL_LARGE_UNITS, LEVEL_UNIT_CHANGES};
+use processing_unit::{LEVEL_LARGE_UNITS, LEVEL_QUEUES, LEVEL_UNIT_CHANGES};
 use uuid::Uuid;
 
 use super::catalog::CachedUnit;
@@ -54,6 +54,11 @@ pub(crate) fn identity(
     }
     let roles = SdkRole::ALL.into_iter().filter(is_granted).collect();
     Ok((Some(caller.user.0), roles, own_roles))
+}
+
+/// See [`units::Call::is_service`].
+pub(super) fn is_service(shared: &Shared, caller: &Caller) -> bool {
+    caller.roles.has(Role::SERVICE) && shared.grid.client.feature_level() >= LEVEL_QUEUES
 }
 
 /// See [`units::Call::claims`].

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::callers::{charge, claims, identity, refresh_quotas};
+use super::callers::{charge, claims, identity, is_service, refresh_quotas};
 use super::catalog::{CachedUnit, query_latest};
 use super::find;
 use super::input::{fingerprint, unknown_fields};
@@ -119,7 +119,10 @@ pub(crate) fn subscription(
     to: Address,
     caller: &Caller,
 ) -> Result<Box<units::Call>, Failure> {
-    let claims = claims(shared, caller, &to.unit)?;
+    let (claims, is_service) = (
+        claims(shared, caller, &to.unit)?,
+        is_service(shared, caller),
+    );
     let (caller, roles, own_roles) = identity(shared, caller, &to.unit)?;
     Ok(Box::new(units::Call {
         to: shared.units.with_group_key(to),
@@ -129,6 +132,7 @@ pub(crate) fn subscription(
         roles,
         own_roles,
         claims,
+        is_service,
     }))
 }
 
@@ -203,7 +207,10 @@ async fn admit(
     let text = sent.input.as_deref().map_or("{}", RawValue::get);
     let input = Json::parse(text.as_bytes(), PAYLOAD_BYTES_MAX)
         .map_err(|reason| Failure::bad_request(format!("the input {reason}")))?;
-    let claims = claims(shared, caller, &to.unit)?;
+    let (claims, is_service) = (
+        claims(shared, caller, &to.unit)?,
+        is_service(shared, caller),
+    );
     let (caller, roles, own_roles) = identity(shared, caller, &to.unit)?;
     let mut call = units::Call {
         to,
@@ -213,6 +220,7 @@ async fn admit(
         roles,
         own_roles,
         claims,
+        is_service,
     };
     let admitted = if let Some(unit) = shared.units.cached(&call.to.unit)
         && let Ok(admitted) = AdmittedCall::new(unit, kind, &call, &input)
@@ -305,7 +313,7 @@ fn prepare(
         };
         effective.check(&call.input).map_err(Failure::bad_request)?;
     }
-    let parties = (user.0, call.to.key);
+    let parties = (call.accountable().unwrap_or_default(), call.to.key);
     if let Err((who, wait_ms)) = unit.throttles(partition).admit(parties, Instant::now()) {
         unit.count(Kind::Command, &Outcome::Busy(String::new()), 0);
         return Err(busy(who.reason(), wait_ms));
@@ -343,7 +351,7 @@ async fn command(
     };
     let result = match charged {
         Ok(()) => {
-            let parties = (user.0, call.to.key);
+            let parties = (call.accountable().unwrap_or_default(), call.to.key);
             let (by, command) = (Actor::new(user, false), units::Command::Call(call).into());
             let Done::Units(Reply::Called(called)) =
                 operation.execute(&shared.grid, by, command).await?

@@ -72,6 +72,8 @@ pub const GROUP_BYTES_MAX: u64 = 512 << 20;
 
 /// The operations of a space's atomic batch.
 pub const BATCH_OPERATIONS_MAX: usize = 128;
+/// The length of a job's last error.
+pub const JOB_ERROR_BYTES_MAX: usize = 1 << 10;
 /// No further operation may follow once a batch has written this much.
 pub const BATCH_BYTES_MAX: usize = 1 << 20;
 /// The lifetime of a space's entry: 100 years.

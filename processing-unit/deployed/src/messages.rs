@@ -150,6 +150,9 @@ pub struct Call {
     /// The token's claims that the operator passes on, as a JSON object; empty if there are none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub claims: String,
+    /// Whether the caller is a backend, which calls for many users. Set from `LEVEL_QUEUES`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_service: bool,
 }
 
 /// An operator's request to change a unit's active version.

@@ -82,9 +82,18 @@ pub struct UnitStatus {
     /// A space's entries that are leased.
     #[serde(default, skip_serializing_if = "is_default")]
     pub leased: u64,
+    /// Those that any take can get.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub waiting: u64,
+    /// Those whose delay has not ended.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub delayed: u64,
+    /// Those that have used up their attempts.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub dead: u64,
 }
 
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
@@ -133,6 +142,9 @@ impl UnitStatus {
         self.overdue_requests += other.overdue_requests;
         self.is_space |= other.is_space;
         self.leased += other.leased;
+        self.waiting += other.waiting;
+        self.delayed += other.delayed;
+        self.dead += other.dead;
         for (name, index) in &other.indexes {
             let sum = self.indexes.entry(name.clone()).or_default();
             sum.entries += index.entries;

@@ -3,16 +3,18 @@
 //! `of` is the address of the entity that a row or event belongs to. `home` is a fixed key that routes to one partition.
 
 pub use deployed::requests::ServiceRequest;
+use deployed::spaces::{Entry, EntryChange};
 use deployed::{Address, Audience, NoticeBody};
 pub use deployed::{Answer, Change, Command, Deployment, Notice, Query, Reply, Row};
-use grid_core::FeedKey;
+use grid_core::{CodecError, FeedKey, codec};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
 use crate::feature_level::{
-    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_SPACES, LEVEL_UNIT_CHANGES,
-    LEVEL_UNITS,
+    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_QUEUES, LEVEL_SPACES,
+    LEVEL_UNIT_CHANGES, LEVEL_UNITS,
 };
 use crate::ids::UserId;
 use crate::webhook::Webhook;
@@ -58,6 +60,8 @@ impl message::Command for Command {
 
     fn since(&self) -> u16 {
         match self {
+            Self::Call(call) if call.is_service => LEVEL_QUEUES,
+            Self::Space(command) if command.needs_queues() => LEVEL_QUEUES,
             Self::Call(call) if !call.claims.is_empty() => LEVEL_UNIT_CHANGES,
             Self::Answer(_) => LEVEL_UNIT_CHANGES,
             Self::Space(command) if command.needs_leases() => LEVEL_LEASES,
@@ -120,6 +124,68 @@ impl message::ChangeEvent for Change {
             Self::Deployed(deployment) => ChangeKind::logged("unit_deployed", deployment.home),
         }
     }
+}
+
+/// Appends a space's change event as the state hash covers it from [`LEVEL_VALUE_DIGESTS`](crate::LEVEL_VALUE_DIGESTS): without
+/// field names, and with a digest in place of the value. The hash finds faults, not attacks, so a fast digest is enough.
+pub fn encode_with_digest(change: &EntryChange, out: &mut Vec<u8>) -> Result<(), CodecError> {
+    /// Starts no encoding of another change event, which begins with the number of its variant.
+    const TAG: u8 = 0xfe;
+
+    let EntryChange {
+        space,
+        feed: _,
+        id,
+        reason,
+        entry,
+        before,
+        is_exported,
+        retention,
+        repeats_value,
+    } = change;
+    let Entry {
+        key,
+        value,
+        version,
+        expires_at,
+        leased_until,
+        deliveries,
+        marks,
+        error,
+    } = entry;
+    out.push(TAG);
+    out.extend(xxh3_128(value.as_str().as_bytes()).to_le_bytes());
+    let event = (
+        space,
+        id,
+        reason,
+        before,
+        is_exported,
+        retention,
+        repeats_value,
+    );
+    codec::encode_into(
+        &(
+            event,
+            key,
+            version,
+            expires_at,
+            leased_until,
+            deliveries,
+            marks,
+            error,
+        ),
+        out,
+    )
+}
+
+/// The heap memory that a space's change event keeps. Its encoded length may not include the value.
+#[must_use]
+pub fn heap_bytes_of(change: &EntryChange, encoded_bytes: usize) -> usize {
+    /// About the keys, the space's name, and the allocator's rounding.
+    const OTHER_BYTES: usize = 192;
+
+    encoded_bytes.max(change.entry.value.as_str().len() + OTHER_BYTES)
 }
 
 impl message::Record for Row {

@@ -18,7 +18,8 @@ use crate::common::slots::SlotsView;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::feature_level::{
-    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_UNIT_CHANGES,
+    LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_QUEUES, LEVEL_UNIT_CHANGES,
+    LEVEL_VALUE_DIGESTS,
 };
 use crate::ids::Actor;
 use crate::jobs::{JobClass, encode_body};
@@ -53,6 +54,10 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
         self.0.feature_level() >= LEVEL_LEASES
     }
 
+    fn has_queues(&self) -> bool {
+        self.0.feature_level() >= LEVEL_QUEUES
+    }
+
     fn has_large_units(&self) -> bool {
         self.0.feature_level() >= LEVEL_LARGE_UNITS
     }
@@ -74,6 +79,10 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
             && self.has_leases()
         {
             change.repeats_value = change.reason.changes_only_lease();
+            // Feeds and the pump still carry the value, so it stays in the entry's budget.
+            if self.0.feature_level() >= LEVEL_VALUE_DIGESTS {
+                self.0.spend(change.entry.value.as_str().len() as u64);
+            }
         }
         self.0.emit(change);
     }

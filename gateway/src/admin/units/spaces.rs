@@ -11,7 +11,7 @@ use axum::http::Uri;
 use processing_unit::units::compatibility::{Class, deployment_breaks};
 use processing_unit::units::spaces::Definition;
 use processing_unit::units::{Action, Description};
-use processing_unit::{LEVEL_LEASES, LEVEL_SPACES};
+use processing_unit::{LEVEL_LEASES, LEVEL_QUEUES, LEVEL_SPACES};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -178,7 +178,7 @@ async fn await_completion(shared: &Shared, name: &str, epoch: u64) {
     }
 }
 
-fn check_retention(
+fn check_settings(
     shared: &Shared,
     wanted: &Definition,
     current: Option<&Description>,
@@ -188,6 +188,20 @@ fn check_retention(
     {
         return Err(refused(
             "limiting a space's history needs a newer feature level: upgrade every node, then run `grid upgrade finish`",
+        ));
+    }
+    if wanted.needs_queues() && shared.grid.client.feature_level() < LEVEL_QUEUES {
+        return Err(refused(
+            "attempts, eviction and owners' shares need a newer feature level: upgrade every node, then run `grid upgrade finish`",
+        ));
+    }
+    // Its writers rely on their entries staying, or on never being rejected.
+    if current
+        .and_then(definition_of)
+        .is_some_and(|active| active.evict != wanted.evict)
+    {
+        return Err(refused(
+            "eviction is chosen at a space's creation: move its entries to a new one with `grid space export` and `import`",
         ));
     }
     // Unchanged entries would keep their rows, or never get any.
@@ -218,7 +232,7 @@ async fn plan_deployment(
         Some(old) if old.schema == definition.schema => old.has_revised_formats,
         _ => definition.schema.is_some() && shared.grid.client.feature_level() >= LEVEL_LEASES,
     };
-    check_retention(shared, &definition, current)?;
+    check_settings(shared, &definition, current)?;
     let prepared = run_blocking(move || definition.prepare(&space)).await?;
     let (release, manifest) = prepared.map_err(Failure::bad_request)?;
     let pending = current.and_then(|found| found.pending.as_ref());

@@ -328,6 +328,7 @@ impl Watch {
             after,
             reverse: false,
             limit: FIND_ROWS_MAX,
+            state: None,
         };
         match self.access.read(shared, read, consistency).await {
             Ok((Found::Page(page), position)) => Ok((page, position)),

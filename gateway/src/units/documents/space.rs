@@ -67,7 +67,8 @@ pub(crate) fn space_openapi(space: &Space, version: u32) -> Value {
     let entry = json!({
         "type": "object",
         "required": ["key", "value", "version"],
-        "properties": {"key": {"type": "string"}, "value": value, "version": number, "expires_at": time, "leased_until": time, "deliveries": number},
+        "properties": {"key": {"type": "string"}, "value": value, "version": number, "expires_at": time, "leased_until": time, "deliveries": number,
+            "failures": number, "error": {"type": "string"}, "kind": {"type": "string"}, "tentative": {"type": "boolean"}},
     });
     let page = json!({
         "type": "object",

@@ -16,7 +16,9 @@ use sha2::{Digest as _, Sha256};
 use super::retention::Retention;
 use crate::interface::{Audience, EntityType, Item, Kind, OWNER, Role, Roles};
 use crate::json::Json;
-use crate::limits::{CALL_FUEL_MAX, INDEXES_MAX, OWN_ROLES_MAX, TTL_MS_MAX, VALUE_BYTES_MAX};
+use crate::limits::{
+    CALL_FUEL_MAX, INDEXES_MAX, LIMIT_BYTES_MIN, OWN_ROLES_MAX, TTL_MS_MAX, VALUE_BYTES_MAX,
+};
 use crate::manifest::schema::is_number_or_string;
 use crate::manifest::{EntityManifest, ItemManifest, Manifest, is_personal};
 use crate::names::check_name;
@@ -47,12 +49,22 @@ pub struct Definition {
     pub roles: Access,
     /// Whether the exporter may publish the entries' changes, with their values.
     pub export: bool,
-    /// The days for which SQL keeps each change; 0 for no history. `None` keeps all changes, in the audit trail.
+    /// The days for which SQL keeps each change; 0 for no history. `None` keeps all changes in the audit trail, unless the
+    /// space evicts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub history_days: Option<u16>,
     /// Whether the space has no rows and no view in SQL. It is fixed at creation.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub no_sql: bool,
+    /// A job is dead after this many failed attempts. `None` means no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub attempts: Option<u32>,
+    /// Whether a full space removes the entries that were written or touched longest ago. It is fixed at creation.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub evict: bool,
+    /// The logical size of one owner's entries in a partition. `None` means a share of the space's budget.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner_bytes: Option<u64>,
 }
 
 /// The roles that have each [`Permission`]: built-in ones, or own names that a token grants as `SPACE:NAME`.
@@ -73,7 +85,7 @@ pub struct Access {
 pub enum Permission {
     /// Reads, queries and watches.
     Read,
-    /// Writes, patches, increments and deletes.
+    /// Writes, patches, increments, touches, retries and deletes.
     Write,
     /// Takes, and the operations on their leases.
     Take,
@@ -256,8 +268,15 @@ impl Definition {
         match self.history_days {
             _ if self.no_sql => Retention::NoSql,
             Some(days) => Retention::Days(days),
+            None if self.evict => Retention::Days(0),
             None => Retention::Audited,
         }
+    }
+
+    /// Whether builds below `LEVEL_QUEUES` would reject it.
+    #[must_use]
+    pub const fn needs_queues(&self) -> bool {
+        self.attempts.is_some() || self.evict || self.owner_bytes.is_some()
     }
 
     /// Checks the definition, and makes the release that creates or alters the space. Equal definitions have equal digests.
@@ -332,6 +351,19 @@ impl Definition {
             return Err(
                 "a space outside SQL has no history: leave out one of the two settings".to_owned(),
             );
+        }
+        if self.attempts == Some(0) {
+            return Err(
+                "a job needs at least one attempt: leave the limit out for none".to_owned(),
+            );
+        }
+        if self
+            .owner_bytes
+            .is_some_and(|bytes| bytes < LIMIT_BYTES_MIN)
+        {
+            return Err(format!(
+                "an owner's share has at least {LIMIT_BYTES_MIN} bytes"
+            ));
         }
         if self.indexes.len() > INDEXES_MAX {
             return Err(format!("a space has at most {INDEXES_MAX} indexes"));

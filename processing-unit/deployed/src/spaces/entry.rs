@@ -11,10 +11,12 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::definition::ENTRY_TYPE;
+use super::marks::{EntryKind, Marks};
 use super::retention::Retention;
 use crate::json::Json;
 use crate::limits::ID_BYTES_MAX;
 use crate::names::{Address, cached_member_key, key_of};
+use crate::status::is_default;
 
 /// The feed key of all changes of a space's entries. It is the same in each partition.
 #[must_use]
@@ -86,13 +88,15 @@ pub struct Entry {
     /// The end of the lease or the delay. Until then the entry cannot be taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leased_until: Option<Timestamp>,
-    /// The number of times that the entry was leased.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    /// The number of times that the entry was leased. From `LEVEL_QUEUES`, a write by anybody but the holder resets it.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub deliveries: u32,
-}
-
-const fn is_zero(count: &u32) -> bool {
-    *count == 0
+    /// Its kind and its failures.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub marks: Marks,
+    /// The error of the job's last failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 impl Entry {
@@ -120,10 +124,19 @@ impl Entry {
                 self.leased_until.map_or(0, Timestamp::as_millis),
             ),
             ("deliveries", self.deliveries.into()),
+            ("failures", self.marks.failures.into()),
         ] {
             if number > 0 {
                 // Writing to a string cannot fail.
                 let _ = write!(out, r#","{name}":{number}"#);
+            }
+        }
+        for (name, text) in [
+            ("kind", self.marks.kind.name()),
+            ("error", self.error.as_deref()),
+        ] {
+            if let Some(text) = text {
+                let _ = write!(out, r#","{name}":{}"#, serde_json::Value::from(text));
             }
         }
         out.push('}');
@@ -167,7 +180,9 @@ impl EntryChange {
     /// Whether the entry can be taken afterwards.
     #[must_use]
     pub const fn is_available(&self) -> bool {
-        !self.reason.removes() && self.entry.leased_until.is_none()
+        !self.reason.removes()
+            && self.entry.leased_until.is_none()
+            && !matches!(self.entry.marks.kind, EntryKind::Dead)
     }
 }
 
@@ -181,7 +196,7 @@ pub enum Reason {
     Leased,
     /// The lease has a new end.
     Renewed,
-    /// The taker has ended the lease.
+    /// The taker has ended the lease, or a dead job is retried.
     Released,
     /// The lease or the delay has run out.
     Lapsed,
@@ -189,12 +204,18 @@ pub enum Reason {
     Deleted,
     /// A take without a lease.
     Taken,
-    /// The taker has acknowledged the entry, which deletes it.
+    /// The taker has acknowledged the entry, or released a lock without a value.
     Acknowledged,
-    /// The TTL has run out.
+    /// The TTL has run out, or the lease of a lock without a value.
     Expired,
     /// The space is being dropped.
     Dropped,
+    /// The entry has a new lifetime.
+    Touched,
+    /// The job's last attempt has failed.
+    Dead,
+    /// The entry has made room for a newer one.
+    Evicted,
 }
 
 impl Reason {
@@ -212,6 +233,9 @@ impl Reason {
             Self::Acknowledged => "acknowledged",
             Self::Expired => "expired",
             Self::Dropped => "dropped",
+            Self::Touched => "touched",
+            Self::Dead => "dead",
+            Self::Evicted => "evicted",
         }
     }
 
@@ -220,7 +244,12 @@ impl Reason {
     pub const fn changes_only_lease(self) -> bool {
         matches!(
             self,
-            Self::Leased | Self::Renewed | Self::Released | Self::Lapsed
+            Self::Leased
+                | Self::Renewed
+                | Self::Released
+                | Self::Lapsed
+                | Self::Touched
+                | Self::Dead
         )
     }
 
@@ -229,7 +258,12 @@ impl Reason {
     pub const fn removes(self) -> bool {
         matches!(
             self,
-            Self::Deleted | Self::Taken | Self::Acknowledged | Self::Expired | Self::Dropped
+            Self::Deleted
+                | Self::Taken
+                | Self::Acknowledged
+                | Self::Expired
+                | Self::Dropped
+                | Self::Evicted
         )
     }
 }

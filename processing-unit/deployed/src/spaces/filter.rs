@@ -9,6 +9,7 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::entry::{Entry, EntryChange, group_of};
+use super::marks::EntryKind;
 use super::rejection::{Code, Rejection};
 use crate::json::Json;
 use crate::limits::{ID_BYTES_MAX, INDEX_FIELDS_MAX, PAGE_BYTES_MAX, PAYLOAD_BYTES_MAX};
@@ -122,10 +123,7 @@ impl Filter {
         indexes: impl IntoIterator<Item = &'a Index>,
     ) -> Result<Plan, Rejection> {
         if self.conditions.is_empty() {
-            return Ok(Plan {
-                index: None,
-                bounds: prefix_range(self.prefix.as_bytes()),
-            });
+            return Ok(Plan::of_prefix(&self.prefix));
         }
         let paths = self.conditions.keys().map(String::as_str);
         let (equal, ranged): (Vec<_>, Vec<_>) =
@@ -133,8 +131,8 @@ impl Filter {
         let count = self.conditions.len();
         if ranged.len() + usize::from(!self.prefix.is_empty()) > 1 || count > INDEX_FIELDS_MAX {
             return Err(Code::BadRequest.with(format!(
-                "a filter has up to {INDEX_FIELDS_MAX} conditions, and either one range or a prefix or group: test the rest \
-                 in the client, or query the space's SQL view"
+                "a take's filter has up to {INDEX_FIELDS_MAX} conditions, and either one range or a prefix or group: name the \
+                 queue in an indexed field instead of the prefix, and test that for equality"
             )));
         }
         let fits = |index: &&Index| {
@@ -158,6 +156,39 @@ impl Filter {
         Ok(Plan {
             index: Some(index.clone()),
             bounds,
+            key_prefix: String::new(),
+        })
+    }
+
+    /// Like [`Self::plan`], for a query, a count or a watch. Where no range of an index expresses the prefix too, it is tested
+    /// separately. A take cannot afford that, because it runs in the log.
+    ///
+    /// # Errors
+    /// As [`Self::plan`].
+    pub fn plan_reading<'a>(
+        &self,
+        indexes: impl IntoIterator<Item = &'a Index>,
+    ) -> Result<Plan, Rejection> {
+        let indexes = Vec::from_iter(indexes);
+        let ranges = self
+            .conditions
+            .values()
+            .filter(|one| matches!(one, Condition::Range(..)));
+        if ranges.count() > 1 || self.conditions.len() > INDEX_FIELDS_MAX {
+            return Err(Code::BadRequest.with(format!(
+                "a filter has up to {INDEX_FIELDS_MAX} conditions, of which one may be a range: test the rest in the client, or \
+                 query the space's SQL view"
+            )));
+        }
+        self.plan(indexes.iter().copied()).or_else(|_| {
+            let unprefixed = Self {
+                prefix: String::new(),
+                conditions: self.conditions.clone(),
+            };
+            Ok(Plan {
+                key_prefix: self.prefix.clone(),
+                ..unprefixed.plan(indexes)?
+            })
         })
     }
 
@@ -226,7 +257,8 @@ impl EntryChange {
     #[must_use]
     pub fn positions(&self, index: Option<&Index>) -> [Option<Vec<u8>>; 2] {
         let Entry { key, value, .. } = &self.entry;
-        let after = (!self.reason.removes()).then_some(value.as_str());
+        let is_visible = !self.reason.removes() && self.entry.marks.kind != EntryKind::HiddenLock;
+        let after = is_visible.then_some(value.as_str());
         [
             self.before
                 .as_ref()
@@ -243,12 +275,27 @@ pub struct Plan {
     pub index: Option<Index>,
     /// Without a range condition, these are exactly the positions that begin with `bounds.start`.
     pub bounds: Bounds,
+    /// If not empty, only the keys with this prefix match. See [`Filter::plan_reading`].
+    pub key_prefix: String,
 }
 
 impl Plan {
+    /// Selects the keys that begin with a prefix, in their order.
+    #[must_use]
+    pub fn of_prefix(prefix: &str) -> Self {
+        Self {
+            index: None,
+            bounds: prefix_range(prefix.as_bytes()),
+            key_prefix: String::new(),
+        }
+    }
+
     /// Whether the entry matched before the change, and whether it does afterwards.
     #[must_use]
     pub fn matches(&self, change: &EntryChange) -> [bool; 2] {
+        if !change.entry.key.starts_with(&self.key_prefix) {
+            return [false; 2];
+        }
         let positions = change.positions(self.index.as_ref());
         positions.map(|position| position.is_some_and(|position| self.bounds.contains(&position)))
     }
@@ -300,7 +347,8 @@ impl Page {
     pub(super) fn push(&mut self, row: PageRow, limit: u32, bytes: &mut usize) -> bool {
         self.has_more = self.rows.len() >= limit as usize || *bytes >= PAGE_BYTES_MAX;
         if !self.has_more {
-            *bytes += row.position.len() + row.entry.value.as_str().len();
+            let error = row.entry.error.as_ref().map_or(0, String::len);
+            *bytes += row.position.len() + row.entry.value.as_str().len() + error;
             self.rows.push(row);
         }
         !self.has_more

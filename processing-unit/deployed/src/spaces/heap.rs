@@ -8,9 +8,11 @@ use std::ops::{Bound, Range};
 use std::sync::Arc;
 
 use grid_core::{CowVec, Timestamp};
+use smallvec::SmallVec;
 use uuid::Uuid;
 
 use super::lease::Hold;
+use super::marks::Marks;
 use super::record::{Header, Record};
 use crate::json::Json;
 use crate::limits::ID_BYTES_MAX;
@@ -53,6 +55,14 @@ struct Cell {
     key_bytes: u8,
 }
 
+/// The parts of a record that most records lack.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Extra {
+    hold: Hold,
+    marks: Marks,
+    error: Option<Arc<str>>,
+}
+
 #[derive(Clone, Debug)]
 struct Block {
     cells: [Cell; BLOCK_CELLS],
@@ -60,8 +70,8 @@ struct Block {
     text: String,
     /// Indexed by cell. The list is empty until the first long value.
     long_values: Vec<Option<Json>>,
-    /// Indexed by cell. The list is empty until the first hold that is not plain.
-    holds: Vec<Hold>,
+    /// Indexed by cell. The list is empty until the first record that needs it.
+    extras: Vec<Extra>,
 }
 
 impl Default for Block {
@@ -70,7 +80,7 @@ impl Default for Block {
             cells: [Cell::default(); BLOCK_CELLS],
             text: String::new(),
             long_values: Vec::new(),
-            holds: Vec::new(),
+            extras: Vec::new(),
         }
     }
 }
@@ -103,6 +113,13 @@ impl Block {
         if long.is_some() || !self.long_values.is_empty() {
             self.long_values.resize(BLOCK_CELLS, None);
             self.long_values[at] = long;
+        }
+    }
+
+    fn set_extra(&mut self, at: usize, extra: Extra) {
+        if extra != Extra::default() || !self.extras.is_empty() {
+            self.extras.resize(BLOCK_CELLS, Extra::default());
+            self.extras[at] = extra;
         }
     }
 }
@@ -145,14 +162,15 @@ impl Heap {
 
     pub(super) fn header(&self, handle: Handle) -> Header {
         let (block, at) = self.locate(handle);
-        let cell = &block.cells[at];
+        let (cell, extra) = (&block.cells[at], block.extras.get(at));
         Header {
             version: cell.version,
             arrival: cell.arrival,
             expires_at: cell.expires_at,
             leased_until: cell.leased_until,
             deliveries: cell.deliveries,
-            hold: block.holds.get(at).copied().unwrap_or_default(),
+            hold: extra.map(|extra| extra.hold).unwrap_or_default(),
+            marks: extra.map(|extra| extra.marks).unwrap_or_default(),
         }
     }
 
@@ -171,6 +189,7 @@ impl Heap {
             key,
             value: shared.map_or(packed, Json::as_str),
             shared,
+            error: block.extras.get(at).and_then(|extra| extra.error.as_ref()),
         }
     }
 
@@ -198,10 +217,12 @@ impl Heap {
             true => block.set_texts(at, record.key, record.value, None),
             false => block.set_texts(at, record.key, "", Some(record.json())),
         }
-        if header.hold != Hold::Plain || !block.holds.is_empty() {
-            block.holds.resize(BLOCK_CELLS, Hold::Plain);
-            block.holds[at] = header.hold;
-        }
+        let extra = Extra {
+            hold: header.hold,
+            marks: header.marks,
+            error: record.error.cloned(),
+        };
+        block.set_extra(at, extra);
         block.cells[at] = Cell {
             id: record.id,
             version: header.version,
@@ -217,6 +238,7 @@ impl Heap {
         let (number, at) = handle.split();
         let block = self.block_mut(number);
         block.set_texts(at, "", "", None);
+        block.set_extra(at, Extra::default());
         if block.text.is_empty() {
             *self.block_entry(number) = None;
         }
@@ -226,9 +248,10 @@ impl Heap {
 
 /// The records of one slot, sorted by partition key, in runs that are never empty.
 ///
-/// Each handle comes with the first 32 bits of its key, so a search reads only the record that it finds.
+/// Each handle comes with the first 32 bits of its key, so a search reads only the record that it finds. Most slots have one run,
+/// which is inline to save a cache miss.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Directory(Vec<Vec<(u32, Handle)>>);
+pub(super) struct Directory(SmallVec<[Vec<(u32, Handle)>; 1]>);
 
 fn prefix_of(id: Uuid) -> u32 {
     (id.as_u128() >> 96) as u32
@@ -258,7 +281,7 @@ impl Directory {
         let id = heap.id(handle);
         let (run, Ok(at) | Err(at)) = self.search(heap, id);
         if self.0.is_empty() {
-            self.0 = vec![Vec::new()];
+            self.0.push(Vec::new());
         }
         self.0[run].insert(at, (prefix_of(id), handle));
         if self.0[run].len() == RUN_RECORDS_MAX {

@@ -5,6 +5,7 @@
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::marks::{Attempt, Marks};
 use super::record::Header;
 
 /// The meaning of a header's `leased_until`. Snapshots store this type by position.
@@ -59,6 +60,10 @@ impl Header {
         Self {
             leased_until,
             hold,
+            marks: Marks {
+                attempt: Attempt::None,
+                ..self.marks
+            },
             ..self
         }
     }

@@ -8,11 +8,12 @@ use grid_core::Timestamp;
 use super::definition::Space;
 use super::entry::Reason;
 use super::filter::{MAX_BYTE, prefix_range};
+use super::marks::Attempt;
 use super::record::{NEVER, Record};
+use super::summary::Predicate;
 use super::table::{
     BYTES_PER_FUEL, CHANGE_FUEL, IndexCoverage, IndexTree, Mutation, StepContext, Table,
 };
-use super::tree::Predicate;
 
 /// A slice ends once it has used this much fuel, which pays for about 90 small entries.
 const SLICE_FUEL: u64 = 50_000;
@@ -21,6 +22,21 @@ const SLICE_FUEL: u64 = 50_000;
 const BACKLOG_WEIGHT: u64 = 8;
 /// While memory is full, filling an index is tried again after this long.
 const PAUSE_MS: u64 = 1_000;
+const LAPSE_ERROR: &str = "the lease lapsed: the worker has crashed, hung or lost its connection";
+
+/// Ends a lease or a delay that has run out.
+fn lapse(record: Record<'_>, work: &mut StepContext<'_>) -> Mutation {
+    let old = record.header;
+    if old.marks.kind.is_lock() {
+        return Mutation::remove(record, Reason::Expired, work.clock);
+    }
+    let header = old.available_from(old.not_before(), work.clock.now);
+    let mut mutation = Mutation::set_header(record, header, Reason::Lapsed);
+    if old.marks.attempt == Attempt::Running {
+        mutation.count_failure(LAPSE_ERROR, work.attempts_max);
+    }
+    mutation
+}
 
 impl Table {
     /// Applies a deployed definition. `None` drops the space.
@@ -70,7 +86,7 @@ impl Table {
         }
     }
 
-    fn first(&self, predicate: Predicate) -> Option<Record<'_>> {
+    pub(super) fn first(&self, predicate: Predicate) -> Option<Record<'_>> {
         let all = prefix_range(&[]);
         let handle = self.keys.range(&self.heap, &all, predicate, false).next()?;
         Some(self.heap.get(*handle))
@@ -92,10 +108,7 @@ impl Table {
                 .and_then(|(_, id)| self.get(*id));
             let mutation = match lapsed.or_else(|| self.first(predicate)) {
                 Some(record) if record.is_live(now) && !self.settings.is_dropped => {
-                    let header = record
-                        .header
-                        .available_from(record.header.not_before(), now);
-                    Mutation::set_header(record, header, Reason::Lapsed)
+                    lapse(record, work)
                 }
                 Some(record) => Mutation::remove(record, reason, work.clock),
                 None => return,

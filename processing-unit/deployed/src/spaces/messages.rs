@@ -9,10 +9,14 @@ use uuid::Uuid;
 
 use super::entry::{Entry, Key};
 use super::filter::{Filter, Page};
+use super::marks::{Counts, EntryKind, State};
 use super::rejection::{Code, Rejection};
 use crate::interface::Roles;
 use crate::json::Json;
-use crate::limits::{BATCH_OPERATIONS_MAX, ID_BYTES_MAX, LEASE_MS_MAX, TTL_MS_MAX};
+use crate::limits::{
+    BATCH_OPERATIONS_MAX, ID_BYTES_MAX, JOB_ERROR_BYTES_MAX, LEASE_MS_MAX, TTL_MS_MAX,
+};
+use crate::status::is_default;
 
 /// The rights of a request's sender.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,9 +62,12 @@ pub struct Operation {
     pub condition: Option<Precondition>,
     /// The change.
     pub edit: Edit,
-    /// For a write or a release: how long the entry cannot be taken.
+    /// For a write, a release or a failure: how long the entry cannot be taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delay_ms: Option<u64>,
+    /// For a write: makes the entry a result or a dead job.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub kind: EntryKind,
 }
 
 /// A condition on an entry's version, which is 0 for an absent entry.
@@ -106,10 +113,31 @@ pub enum Edit {
     Ack { version: u64 },
     /// Lets the lease end `lease_ms` from now. The version stays.
     Renew { version: u64, lease_ms: u64 },
-    /// Ends the lease, and moves the entry to the back of the queue.
+    /// Ends the lease, and moves the entry to the back of the queue. From `LEVEL_QUEUES`, a lock without a value is deleted.
     Release { version: u64 },
     /// Only tests that the lease still lasts.
     Confirm { version: u64 },
+    /// A release after a failed attempt. The job returns with backoff, or is dead.
+    Fail { version: u64, error: String },
+    /// Restarts the TTL: `ttl_ms`, or the space's default. Without either, the expiry time stays. So does the version.
+    Touch { ttl_ms: Option<u64> },
+    /// Returns a dead job to the queue, and leaves any other entry alone.
+    Retry,
+}
+
+impl Edit {
+    /// Whether only the holder of a lease can make this edit.
+    #[must_use]
+    pub const fn needs_lease(&self) -> bool {
+        matches!(
+            self,
+            Self::Ack { .. }
+                | Self::Renew { .. }
+                | Self::Release { .. }
+                | Self::Confirm { .. }
+                | Self::Fail { .. }
+        )
+    }
 }
 
 /// A request for one entry that is not leased.
@@ -124,6 +152,9 @@ pub struct Take {
     /// Makes the take yield to those that have waited longer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiter: Option<Waiter>,
+    /// See [`Attempt::Tentative`](super::Attempt::Tentative).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_tentative: bool,
 }
 
 /// A take that waits at a gateway. It states durations, because the gateways' clocks differ.
@@ -181,11 +212,27 @@ impl Operation {
                 "`delay_ms` is a duration of at most {TTL_MS_MAX} ms"
             ))),
             _ if self.delay_ms.is_some()
-                && !matches!(self.edit, Edit::Write { .. } | Edit::Release { .. }) =>
+                && !matches!(
+                    self.edit,
+                    Edit::Write { .. } | Edit::Release { .. } | Edit::Fail { .. }
+                ) =>
             {
                 Err(Code::BadRequest.with("only a write or a release takes `delay_ms`"))
             }
+            _ if self.kind.is_lock()
+                || (self.kind != EntryKind::Plain && !matches!(self.edit, Edit::Write { .. })) =>
+            {
+                Err(Code::BadRequest.with("only a write takes `kind`, which is `result` or `dead`"))
+            }
+            Edit::Fail { ref error, .. }
+                if error.len() > JOB_ERROR_BYTES_MAX || error.contains('\0') =>
+            {
+                Err(Code::BadRequest.with(format!(
+                    "`error` has at most {JOB_ERROR_BYTES_MAX} bytes, and no NUL character"
+                )))
+            }
             Edit::Write { ttl_ms, .. }
+            | Edit::Touch { ttl_ms }
             | Edit::Patch { ttl_ms, .. }
             | Edit::Increment { ttl_ms, .. }
                 if ttl_ms > Some(TTL_MS_MAX) =>
@@ -223,6 +270,23 @@ impl Command {
             Action::One(operation) => is_new(operation),
             Action::Batch(all) => all.iter().any(is_new),
             Action::Take(take) => take.waiter.is_some() || matches!(take.source, Source::Lock(_)),
+        }
+    }
+
+    /// Whether builds below `LEVEL_QUEUES` would misread the command's action.
+    #[must_use]
+    pub fn needs_queues(&self) -> bool {
+        let is_new = |one: &Operation| {
+            one.kind != EntryKind::Plain
+                || matches!(
+                    one.edit,
+                    Edit::Fail { .. } | Edit::Touch { .. } | Edit::Retry
+                )
+        };
+        match &self.action {
+            Action::One(operation) => is_new(operation),
+            Action::Batch(all) => all.iter().any(is_new),
+            Action::Take(take) => take.is_tentative,
         }
     }
 
@@ -282,7 +346,7 @@ pub enum Done {
 pub struct Written {
     /// The version afterwards; 0 if the entry is absent. A renewal returns the version that it has named.
     pub version: u64,
-    /// Whether the entry was there before.
+    /// Whether the entry was there before; for a retry, whether it was dead.
     pub existed: bool,
     /// See [`Entry::expires_at`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -305,9 +369,9 @@ pub struct Query {
     pub space: String,
     /// The partition checks the roles.
     pub caller: Caller,
-    /// The gateway's time, only for a stale read: a replica that is cut off must not serve expired entries.
+    /// The grid's time at the gateway. The log's time stands still during a failover, and on a replica that is cut off.
     pub stale_at: Option<Timestamp>,
-    /// A lookup, a page or a peek.
+    /// A lookup, a page, a peek or a count.
     pub read: Read,
 }
 
@@ -330,9 +394,19 @@ pub enum Read {
         reverse: bool,
         /// From 1 to [`FIND_ROWS_MAX`](crate::limits::FIND_ROWS_MAX).
         limit: u32,
+        /// Selects only the entries in this state.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        state: Option<State>,
     },
     /// Whether a take would find an entry. It needs the right to take.
     Peek(Source),
+    /// The partition's matching entries.
+    Count {
+        /// As for a page.
+        home: Uuid,
+        /// Selects the entries.
+        filter: Filter,
+    },
 }
 
 impl Query {
@@ -345,7 +419,7 @@ impl Query {
                 [first, ..] => *first,
                 [] => Uuid::nil(),
             },
-            Read::Page { home, .. } => *home,
+            Read::Page { home, .. } | Read::Count { home, .. } => *home,
             Read::Peek(source) => source.key(),
         }
     }
@@ -365,4 +439,6 @@ pub enum Found {
     Page(Page),
     /// The rank of the next entry: its indexed values, then its arrival. Among partitions, the lowest rank is the fairest choice.
     Peek(Option<Vec<u8>>),
+    /// Expired entries are left out.
+    Count(Counts),
 }

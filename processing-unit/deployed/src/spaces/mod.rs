@@ -12,18 +12,21 @@
 //! Invariants: a partition never repeats a version; each change of a record emits one [`EntryChange`]; an expiry or the end of a
 //! lease takes effect with the log's time, however late its change is emitted; no outcome depends on the shape of a tree.
 
+mod capacity;
 pub mod definition;
 mod entry;
 mod filter;
 mod heap;
 mod lease;
 mod maintenance;
+mod marks;
 mod messages;
 mod partition;
 mod reads;
 mod record;
 mod rejection;
 mod retention;
+mod summary;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -35,6 +38,7 @@ mod waiters;
 pub use definition::{Access, Definition, ENTRY_TYPE, Permission, Space};
 pub use entry::{Entry, EntryChange, Key, Reason, feed_key, group_of};
 pub use filter::{Condition, Filter, Page, PageRow, Plan};
+pub use marks::{Attempt, Counts, EntryKind, Marks, State, backoff_ms};
 pub use messages::*;
 pub(crate) use partition::{Spaces, SpacesView};
 pub use rejection::{Code, Rejection};

@@ -13,6 +13,7 @@ use super::definition::Space;
 use super::entry::Entry;
 use super::heap::Heap;
 use super::lease::Hold;
+use super::marks::Marks;
 use super::record::Record;
 use super::retention::Retention;
 use super::table::{Clock, IndexCoverage, Settings, SlotRecords, Table};
@@ -32,6 +33,9 @@ pub(crate) struct LeaseSection {
     /// Only in the home slot.
     waiters: Option<Waiters>,
 }
+
+/// The state that `LEVEL_QUEUES` adds to one space in a slot: its name, and the marks and errors by partition key.
+pub(crate) type MarkSection = (String, Vec<(Uuid, Marks, Option<String>)>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Spaces {
@@ -155,10 +159,28 @@ impl Spaces {
         for section in sections {
             let table = self.tables.get_mut(&section.space).ok_or_else(orphan)?;
             for (id, hold) in section.holds {
-                table.restore_hold(id, hold).ok_or_else(orphan)?;
+                table
+                    .complete(id, |copy| copy.header.hold = hold)
+                    .ok_or_else(orphan)?;
             }
             if let Some(waiters) = section.waiters {
                 table.waiters = waiters;
+            }
+        }
+        Ok(rest)
+    }
+
+    /// Follows [`Self::restore_leases`]. Returns the remaining bytes.
+    pub(crate) fn restore_marks<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+        let (sections, rest): (Vec<MarkSection>, _) = codec::decode_prefix(bytes)?;
+        let orphan = || CodecError::Decode("a mark has no space or no entry".to_owned());
+        for (space, all) in sections {
+            let table = self.tables.get_mut(&space).ok_or_else(orphan)?;
+            for (id, marks, error) in all {
+                let completed = table.complete(id, |copy| {
+                    (copy.header.marks, copy.error) = (marks, error.map(Into::into));
+                });
+                completed.ok_or_else(orphan)?;
             }
         }
         Ok(rest)
@@ -225,6 +247,27 @@ impl SpacesView {
             }
         }
         sections
+    }
+
+    /// Empty if no entry of the slot has marks or an error.
+    pub(crate) fn mark_sections(&self, slot: Slot) -> Vec<MarkSection> {
+        let spaces = self.home.1.iter().zip(&self.records);
+        let sections = spaces.filter_map(|((name, ..), (slots, heap))| {
+            let handles = slots.get(slot)?.records.handles(heap, Bound::Unbounded);
+            let marked: Vec<_> = handles
+                .map(|handle| heap.get(handle))
+                .filter(|record| record.header.marks != Marks::default() || record.error.is_some())
+                .map(|record| {
+                    (
+                        record.id,
+                        record.header.marks,
+                        record.error.map(ToString::to_string),
+                    )
+                })
+                .collect();
+            (!marked.is_empty()).then(|| (name.clone(), marked))
+        });
+        sections.collect()
     }
 
     pub(crate) fn encode_slot(

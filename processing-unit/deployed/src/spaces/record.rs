@@ -1,11 +1,14 @@
 //! A borrowed view of a stored or staged entry. Snapshots store these types by field position.
 
+use std::sync::Arc;
+
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::entry::Entry;
 use super::lease::Hold;
+use super::marks::{EntryKind, Marks, State};
 use crate::json::Json;
 
 /// The expiry time of an entry without a TTL.
@@ -16,15 +19,18 @@ const OVERHEAD_BYTES: u64 = 168;
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Header {
     pub(super) version: u64,
-    /// The entry's position in the queue for takes: the version at its creation or last release.
+    /// The entry's position in the queue for takes: the version at its creation or last release. In a space that
+    /// evicts, also at its last write or touch.
     pub(super) arrival: u64,
     pub(super) expires_at: Timestamp,
     /// Zero without a lease or a delay.
     pub(super) leased_until: Timestamp,
     pub(super) deliveries: u32,
-    /// Snapshots store it in a section of its own.
+    /// Snapshots store it in a section of its own, and likewise the marks.
     #[serde(skip)]
     pub(super) hold: Hold,
+    #[serde(skip)]
+    pub(super) marks: Marks,
 }
 
 impl Header {
@@ -39,8 +45,25 @@ impl Header {
             .find(|end| now < *end)
     }
 
+    /// A lease or a delay counts until its lapse is applied.
+    pub(super) fn state(&self) -> State {
+        match (self.leased_until == Timestamp::ZERO, self.marks.kind) {
+            (false, _) if self.hold == Hold::Delayed => State::Delayed,
+            (false, _) => State::Leased,
+            (true, EntryKind::Dead) => State::Dead,
+            (true, EntryKind::Result) => State::Result,
+            (true, _) => State::Waiting,
+        }
+    }
+
     /// Leaves out a lease that has ended by `now`.
-    pub(super) fn entry(&self, key: String, value: Json, now: Timestamp) -> Entry {
+    pub(super) fn entry(
+        &self,
+        key: String,
+        value: Json,
+        error: Option<&str>,
+        now: Timestamp,
+    ) -> Entry {
         Entry {
             key,
             value,
@@ -48,6 +71,8 @@ impl Header {
             expires_at: self.expiry(),
             leased_until: self.lease(now),
             deliveries: self.deliveries,
+            marks: self.marks,
+            error: error.map(str::to_owned),
         }
     }
 }
@@ -62,6 +87,9 @@ pub(super) struct Record<'a> {
     /// The allocation of `value`, if it has one of its own.
     #[serde(skip)]
     pub(super) shared: Option<&'a Json>,
+    /// Snapshots store it with the marks.
+    #[serde(skip)]
+    pub(super) error: Option<&'a Arc<str>>,
 }
 
 impl Record<'_> {
@@ -72,15 +100,22 @@ impl Record<'_> {
 
     /// The logical size without index entries.
     pub(super) fn size(self) -> u64 {
-        OVERHEAD_BYTES + (self.key.len() + self.value.len()) as u64
+        let error = self.error.map_or(0, |error| error.len());
+        OVERHEAD_BYTES + (self.key.len() + self.value.len() + error) as u64
     }
 
     pub(super) fn is_live(&self, now: Timestamp) -> bool {
         now < self.header.expires_at
     }
 
+    pub(super) fn is_visible(&self, now: Timestamp) -> bool {
+        self.is_live(now) && self.header.marks.kind != EntryKind::HiddenLock
+    }
+
     /// See [`Header::entry`].
     pub(super) fn entry(self, now: Timestamp) -> Entry {
-        self.header.entry(self.key.to_owned(), self.json(), now)
+        let error = self.error.map(|error| &**error);
+        self.header
+            .entry(self.key.to_owned(), self.json(), error, now)
     }
 }

@@ -47,7 +47,7 @@ pub enum Code {
     InvalidValue,
     /// The value or the batch is too large.
     TooLarge,
-    /// The space or the group has reached its limit.
+    /// The space, the group or the owner has reached its limit.
     SpaceFull,
     /// The grid's memory is full.
     MemoryFull,

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
+use std::sync::Arc;
 
 use grid_core::{Slot, SlotMap, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -14,9 +15,11 @@ use super::entry::{EntryChange, Reason, feed_key};
 use super::filter::{MAX_BYTE, position, prefix_range};
 use super::heap::{Directory, Handle, Heap};
 use super::lease::Hold;
+use super::marks::{EntryKind, Marks};
 use super::record::{Header, NEVER, Record};
 use super::retention::Outputs;
-use super::tree::{Indexed, Item, Predicate, Summary, Tree};
+use super::summary::{Predicate, share_of};
+use super::tree::{Indexed, Item, Tree};
 use super::waiters::Waiters;
 use crate::json::Json;
 use crate::ordering::{Index, extract};
@@ -37,7 +40,7 @@ const VERSION_MS_MAX: u64 = 8_000_000_000_000;
 pub(crate) struct Clock {
     /// The time of the last log entry for any space. Every deadline causes such an entry, so reads need no other clock.
     pub(super) now: Timestamp,
-    last_version: u64,
+    pub(super) last_version: u64,
 }
 
 impl Clock {
@@ -54,6 +57,9 @@ pub(crate) struct StepContext<'a> {
     pub(crate) clock: &'a mut Clock,
     pub(crate) is_memory_full: bool,
     pub(crate) has_leases: bool,
+    pub(crate) has_queues: bool,
+    /// See [`Definition::attempts`](super::Definition::attempts).
+    pub(crate) attempts_max: Option<u32>,
     pub(crate) emit: &'a mut dyn FnMut(EntryChange),
     pub(crate) fuel: u64,
 }
@@ -151,6 +157,7 @@ pub(super) struct Mutation {
     pub(super) header: Header,
     pub(super) key: String,
     pub(super) value: Json,
+    pub(super) error: Option<Arc<str>>,
     pub(super) reason: Reason,
 }
 
@@ -161,6 +168,7 @@ impl Mutation {
             header,
             key: record.key.to_owned(),
             value: record.json(),
+            error: record.error.cloned(),
             reason,
         }
     }
@@ -173,14 +181,35 @@ impl Mutation {
             leased_until: Timestamp::ZERO,
             deliveries: 0,
             hold: Hold::Plain,
+            marks: Marks::default(),
         };
         Self {
             id: record.id,
             header,
             key: record.key.to_owned(),
             value: Json::null(),
+            error: None,
             reason,
         }
+    }
+
+    /// Records a failed attempt. After the last one, the job is dead.
+    pub(super) fn count_failure(&mut self, error: &str, attempts_max: Option<u32>) {
+        let marks = &mut self.header.marks;
+        marks.failures = marks.failures.saturating_add(1);
+        self.error = Some(error.into());
+        if marks.kind == EntryKind::Plain && attempts_max.is_some_and(|max| marks.failures >= max) {
+            (marks.kind, self.reason) = (EntryKind::Dead, Reason::Dead);
+        }
+    }
+
+    /// Makes the entry a new job, which has no past.
+    pub(super) fn start_afresh(&mut self, kind: EntryKind) {
+        let marks = Marks {
+            kind,
+            ..Marks::default()
+        };
+        (self.header.deliveries, self.header.marks, self.error) = (0, marks, None);
     }
 
     /// The record after the mutation; `None` if it is removed.
@@ -191,6 +220,7 @@ impl Mutation {
             key: &self.key,
             value: self.value.as_str(),
             shared: Some(&self.value),
+            error: self.error.as_ref(),
         })
     }
 }
@@ -208,7 +238,6 @@ pub(crate) struct Table {
     pub(super) leases: BTreeSet<(Timestamp, Uuid)>,
     pub(super) waiters: Waiters,
     pub(super) len: u64,
-    record_bytes: u64,
 }
 
 impl Table {
@@ -231,7 +260,7 @@ impl Table {
 
     /// The logical size, with the indexes.
     pub(super) fn bytes(&self) -> u64 {
-        self.record_bytes + self.indexes.iter().map(|index| index.bytes).sum::<u64>()
+        self.keys.totals.bytes + self.indexes.iter().map(|index| index.bytes).sum::<u64>()
     }
 
     /// Replaces the record with this partition key. `old` is the result of [`Self::find`].
@@ -241,7 +270,6 @@ impl Table {
         if let Some(handle) = old {
             let record = heap.get(handle);
             slot.bytes -= record.size();
-            self.record_bytes -= record.size();
             self.len -= 1;
             if let Some(ended) = lease(record) {
                 self.leases.remove(&ended);
@@ -257,11 +285,10 @@ impl Table {
         }
         if let Some(record) = new {
             let handle = if let Some(handle) = old {
-                let before = Summary::new(heap.header(handle));
+                let before = share_of(heap.get(handle));
                 heap.replace(handle, record);
-                if before != Summary::new(record.header) {
-                    self.keys.refresh(heap, record.key.as_bytes());
-                }
+                self.keys
+                    .refresh(heap, record.key.as_bytes(), &before, &share_of(record));
                 handle
             } else {
                 let handle = heap.insert(record);
@@ -270,7 +297,6 @@ impl Table {
                 handle
             };
             slot.bytes += record.size();
-            self.record_bytes += record.size();
             self.len += 1;
             self.leases.extend(lease(record));
             for index in self.indexes.iter_mut().filter(|index| index.covers(record)) {
@@ -288,16 +314,10 @@ impl Table {
     }
 
     /// Completes a restored record. Returns `None` if it is absent.
-    pub(super) fn restore_hold(&mut self, id: Uuid, hold: Hold) -> Option<()> {
+    pub(super) fn complete(&mut self, id: Uuid, add: impl FnOnce(&mut Mutation)) -> Option<()> {
         let record = self.get(id)?;
-        let copy = Mutation::set_header(
-            record,
-            Header {
-                hold,
-                ..record.header
-            },
-            Reason::Written,
-        );
+        let mut copy = Mutation::set_header(record, record.header, Reason::Written);
+        add(&mut copy);
         self.restore(copy.result()?);
         Some(())
     }
@@ -315,9 +335,12 @@ impl Table {
             feed: self.feed,
             id: mutation.id,
             reason: mutation.reason,
-            entry: mutation
-                .header
-                .entry(mutation.key, mutation.value, Timestamp::ZERO),
+            entry: mutation.header.entry(
+                mutation.key,
+                mutation.value,
+                mutation.error.as_deref(),
+                Timestamp::ZERO,
+            ),
             before,
             is_exported: self.settings.outputs.is_exported,
             retention: self.settings.outputs.retention,

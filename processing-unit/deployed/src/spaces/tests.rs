@@ -8,7 +8,8 @@ use uuid::Uuid;
 
 use super::heap::{Directory, Handle, Heap};
 use super::record::{Header, Record};
-use super::tree::{Predicate, Tree};
+use super::summary::{Predicate, share_of};
+use super::tree::Tree;
 
 const KEYS: u64 = 1_500;
 const STEPS: u64 = 6_000;
@@ -40,10 +41,13 @@ impl Stores {
             key: &key,
             value: &value,
             shared: None,
+            error: None,
         };
         if let Some(handle) = self.directory.find(&self.heap, id) {
+            let before = share_of(self.heap.get(handle));
             self.heap.replace(handle, record);
-            self.tree.refresh(&self.heap, key.as_bytes());
+            self.tree
+                .refresh(&self.heap, key.as_bytes(), &before, &share_of(record));
         } else {
             let handle = self.heap.insert(record);
             self.directory.insert(&self.heap, handle);
@@ -77,6 +81,11 @@ impl Stores {
         let ids = (Bound::Included(id_of(start)), Bound::Excluded(id_of(end)));
         let inside = self.model.iter().filter(|(id, _)| ids.contains(*id));
         let headers = inside.map(|(_, (header, _))| header);
+        let live = headers.clone().filter(|header| now < header.expires_at);
+        assert_eq!(
+            tree.totals_in(heap, &bounds, now).counts.sum(),
+            live.count() as u64
+        );
         let unleased = headers.filter(|header| header.leased_until == Timestamp::ZERO);
         let arrival = |handle: &Handle| heap.header(*handle).arrival;
         let oldest = unleased.clone().map(|header| header.arrival).min();
@@ -107,6 +116,7 @@ fn packed_records_match_a_map_and_views_do_not_see_later_writes() {
             leased_until: Timestamp::from_millis(random_below(2)),
             deliveries: 0,
             hold: super::lease::Hold::Plain,
+            marks: super::Marks::default(),
         };
         if step >= STEPS {
             stores.remove(step * 7 % KEYS);

@@ -4,9 +4,11 @@
 
 use grid_core::{Slot, Timestamp};
 
+use super::capacity::Growth;
 use super::definition::{Permission, Space};
 use super::entry::{Key, Reason};
 use super::lease::Hold;
+use super::marks::{Attempt, EntryKind, Marks, State, backoff_ms};
 use super::messages::{
     Action, Caller, Command, Done, Edit, Operation, Precondition, Reply, Source, Take, Written,
 };
@@ -15,8 +17,9 @@ use super::record::{Header, NEVER, Record};
 use super::rejection::{Code, Rejection};
 use super::table::{BYTES_PER_FUEL, Mutation, StepContext, Table};
 use super::values::{incremented, patched};
+use crate::interface::OWNER;
 use crate::json::Json;
-use crate::limits::{BATCH_BYTES_MAX, CALL_FUEL_MAX, GROUP_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::limits::{BATCH_BYTES_MAX, CALL_FUEL_MAX, VALUE_BYTES_MAX};
 use crate::ordering::extract;
 
 impl Table {
@@ -43,7 +46,7 @@ impl Table {
                 });
             }
         }
-        let len = self.len;
+        let (len, last_version) = (self.len, work.clock.last_version);
         let mut transaction = Transaction {
             table: self,
             space,
@@ -64,11 +67,28 @@ impl Table {
             }
             Action::Take(take) => transaction.take(take)?,
         };
-        transaction.check_growth(Slot::of(command.key()), bytes_max)?;
-        for mutation in transaction.mutations {
+        let Transaction {
+            mutations, sizes, ..
+        } = transaction;
+        let is_owner = command.caller.own_roles.iter().any(|role| role == OWNER);
+        let growth = Growth {
+            bytes: sizes.1.saturating_sub(sizes.0),
+            slot: Slot::of(command.key()),
+            owned_key: mutations
+                .first()
+                .filter(|_| is_owner)
+                .map(|first| first.key.as_str()),
+        };
+        self.check_growth(work, space, growth, bytes_max)?;
+        let target = (space.definition.evict && growth.bytes > 0)
+            .then(|| self.eviction_target(work, growth.bytes, bytes_max));
+        for mutation in mutations {
             self.commit(work, mutation);
         }
         self.reclaim(work, len);
+        if let Some(target) = target {
+            self.evict(work, target, last_version);
+        }
         Ok(done)
     }
 }
@@ -120,24 +140,29 @@ fn leased(
     )))
 }
 
+fn names_version(operation: &Operation) -> bool {
+    matches!(&operation.condition, Some(Precondition::OneOf(versions)) if versions != &[0])
+}
+
 /// The mutation's header with the holder, the delay and the lifetime that apply from `LEVEL_LEASES`.
 fn with_hold(
-    operation: &Operation,
+    (operation, delay_ms): (&Operation, Option<u64>),
     old: Option<Header>,
     mutation: &Mutation,
     now: Timestamp,
 ) -> Result<Header, Rejection> {
-    let requested = operation.delay_ms.map_or(Timestamp::ZERO, |ms| now + ms);
+    let requested = delay_ms.map_or(Timestamp::ZERO, |ms| now + ms);
     let not_before = match operation.edit {
         Edit::Write { .. } => requested,
         _ => requested.max(old.map_or(Timestamp::ZERO, |old| old.not_before())),
     };
-    let names_version = matches!(operation.condition, Some(Precondition::OneOf(_)));
     let header = match mutation.reason {
-        Reason::Written => mutation
-            .header
-            .after_write(old, names_version, not_before, now),
-        Reason::Released => mutation.header.available_from(not_before, now),
+        Reason::Written => {
+            mutation
+                .header
+                .after_write(old, names_version(operation), not_before, now)
+        }
+        Reason::Released | Reason::Dead => mutation.header.available_from(not_before, now),
         Reason::Renewed => mutation.header.with_lease_capped(),
         _ => mutation.header,
     };
@@ -149,6 +174,14 @@ fn with_hold(
     Ok(header)
 }
 
+/// What an edit yields beside its mutation.
+struct Outputs {
+    /// The sum of an increment.
+    number: Option<Json>,
+    /// The operation's delay, which a failure may replace.
+    delay_ms: Option<u64>,
+}
+
 impl Transaction<'_, '_> {
     fn run(&mut self, operation: &Operation) -> Result<Written, Rejection> {
         let Operation {
@@ -157,11 +190,9 @@ impl Transaction<'_, '_> {
             edit,
             ..
         } = operation;
-        let permission = match edit {
-            Edit::Ack { .. } | Edit::Renew { .. } | Edit::Release { .. } | Edit::Confirm { .. } => {
-                Permission::Take
-            }
-            _ => Permission::Write,
+        let permission = match edit.needs_lease() {
+            true => Permission::Take,
+            false => Permission::Write,
         };
         admit(self.space, self.caller, permission)?;
         if self.sizes.1 > BATCH_BYTES_MAX as u64 || self.work.fuel > 2 * CALL_FUEL_MAX {
@@ -182,26 +213,39 @@ impl Transaction<'_, '_> {
         };
         let old = stored.filter(|record| record.is_live(now));
         let version = old.map_or(0, |record| record.header.version);
-        if condition
-            .as_ref()
-            .is_some_and(|condition| !condition.holds(version))
-        {
+        // A reader finds no entry here, so it may create one.
+        let is_hidden = old.is_some_and(|old| old.header.marks.kind == EntryKind::HiddenLock);
+        let holds = |condition: &Precondition| {
+            condition.holds(version) || (is_hidden && condition.holds(0))
+        };
+        if !condition.as_ref().is_none_or(holds) {
             return Err(conflict(version));
         }
-        let mut number = None;
-        let mut mutation = self.edit(key, old, edit, &mut number)?;
+        let mut outputs = Outputs {
+            number: None,
+            delay_ms: operation.delay_ms,
+        };
+        let mut mutation = self.edit(key, old, edit, &mut outputs)?;
         if self.work.has_leases
             && let Some(mutation) = &mut mutation
         {
-            mutation.header = with_hold(operation, old.map(|old| old.header), mutation, now)?;
+            let old = old.map(|old| old.header);
+            mutation.header = with_hold((operation, outputs.delay_ms), old, mutation, now)?;
+            if self.work.has_queues && mutation.reason == Reason::Written {
+                self.mark_written(operation, old, mutation);
+            }
         }
+        let existed = old.is_some() && (mutation.is_some() || *edit != Edit::Retry);
         let header = mutation
             .as_ref()
             .map_or(old, Mutation::result)
             .map(|record| record.header);
         if let Some(mutation) = mutation {
-            self.sizes.0 += stored.map_or(0, Record::size);
-            self.sizes.1 += mutation.result().map_or(0, Record::size);
+            // An error is short, and a full space must not keep a job from failing.
+            if !matches!(edit, Edit::Fail { .. }) {
+                self.sizes.0 += stored.map_or(0, Record::size);
+                self.sizes.1 += mutation.result().map_or(0, Record::size);
+            }
             self.mutations.push(mutation);
         }
         Ok(Written {
@@ -210,7 +254,7 @@ impl Transaction<'_, '_> {
                 Edit::Renew { version, .. } => *version,
                 _ => header.map_or(0, |header| header.version),
             },
-            existed: old.is_some(),
+            existed,
             expires_at: header.and_then(|header| header.expiry()),
             leased_until: header.and_then(|header| header.lease(now)),
             lease_ms: match (edit, header) {
@@ -221,24 +265,41 @@ impl Transaction<'_, '_> {
                 }
                 _ => None,
             },
-            number,
+            number: outputs.number,
         })
     }
 
-    /// Returns the edit's mutation, or `None` if it changes nothing. An increment also stores its sum in `number`.
+    /// The marks and the place in the queue after a write, patch or increment.
+    fn mark_written(&self, operation: &Operation, old: Option<Header>, mutation: &mut Mutation) {
+        let is_held =
+            |old: Header| old.holder(self.work.clock.now).is_some() && !old.has_new_work();
+        let is_holder = names_version(operation) && old.is_some_and(is_held);
+        let is_dead = mutation.header.marks.kind == EntryKind::Dead;
+        if (!is_holder || is_dead) && matches!(operation.edit, Edit::Write { .. }) {
+            mutation.start_afresh(operation.kind);
+        } else if operation.kind != EntryKind::Plain || mutation.header.marks.kind.is_lock() {
+            mutation.header.marks.kind = operation.kind;
+        }
+        if self.space.definition.evict {
+            mutation.header.arrival = mutation.header.version;
+        }
+    }
+
+    /// Returns the edit's mutation, or `None` if it changes nothing.
     fn edit(
         &mut self,
         key: &Key,
         old: Option<Record<'_>>,
         edit: &Edit,
-        number: &mut Option<Json>,
+        outputs: &mut Outputs,
     ) -> Result<Option<Mutation>, Rejection> {
         let (now, default_ttl_ms) = (self.work.clock.now, self.space.definition.ttl_ms);
         let expiry_for = |ttl_ms: Option<u64>| match ttl_ms.or(default_ttl_ms) {
             None | Some(0) => NEVER,
             Some(ttl_ms) => NEVER.min(now + ttl_ms),
         };
-        let old_expiry = old.map(|old| old.header.expires_at);
+        let with_value = old.filter(|old| !old.header.marks.kind.is_lock());
+        let old_expiry = with_value.map(|old| old.header.expires_at);
         Ok(Some(match edit {
             Edit::Write { value, ttl_ms } => {
                 self.write(key, old, value.clone(), expiry_for(*ttl_ms))?
@@ -261,12 +322,12 @@ impl Transaction<'_, '_> {
             Edit::Increment { field, by, ttl_ms } => {
                 self.work.fuel += old.map_or(0, Record::size);
                 let (value, sum) = incremented(
-                    old.map(|old| old.value),
+                    with_value.map(|old| old.value),
                     field.as_deref(),
                     by.as_str(),
                     self.work.has_leases,
                 )?;
-                *number = Some(sum);
+                outputs.number = Some(sum);
                 self.write(
                     key,
                     old,
@@ -279,23 +340,77 @@ impl Transaction<'_, '_> {
             }
             Edit::Check => return Ok(None),
             Edit::Confirm { version } => return leased(old, *version, now).map(|_| None),
-            Edit::Ack { version } => match leased(old, *version, now)? {
-                old if old.header.has_new_work() => self.requeue(old, 0),
-                old => Mutation::remove(old, Reason::Acknowledged, self.work.clock),
-            },
+            Edit::Touch { ttl_ms } => {
+                let expires_at = ttl_ms.or(default_ttl_ms).map(|_| expiry_for(*ttl_ms));
+                return Ok(old.map(|old| self.touch(old, expires_at)));
+            }
+            Edit::Retry => {
+                let dead = old.filter(|old| old.header.state() == State::Dead);
+                return Ok(dead.map(|dead| {
+                    let mut mutation = self.requeue(dead, dead.header.deliveries);
+                    mutation.header.marks = Marks::default();
+                    mutation
+                }));
+            }
+            Edit::Ack { version } => self.ack(leased(old, *version, now)?),
             Edit::Renew { version, lease_ms } => {
                 let old = leased(old, *version, now)?;
-                let header = Header {
-                    leased_until: now + *lease_ms,
-                    ..old.header
-                };
+                let mut header = old.header;
+                header.leased_until = now + *lease_ms;
+                if header.marks.attempt == Attempt::Tentative {
+                    header.marks.attempt = Attempt::Running;
+                }
                 Mutation::set_header(old, header, Reason::Renewed)
             }
-            Edit::Release { version } => {
-                let old = leased(old, *version, now)?;
-                self.requeue(old, old.header.deliveries)
+            Edit::Release { version } => match leased(old, *version, now)? {
+                old if old.header.marks.kind.is_lock() && outputs.delay_ms.is_none() => {
+                    self.ack(old)
+                }
+                old => self.requeue(old, old.header.deliveries),
+            },
+            Edit::Fail { version, error } => {
+                self.fail(leased(old, *version, now)?, error, &mut outputs.delay_ms)
             }
         }))
+    }
+
+    fn touch(&mut self, old: Record<'_>, expires_at: Option<Timestamp>) -> Mutation {
+        let mut header = old.header;
+        header.expires_at = expires_at.unwrap_or(header.expires_at);
+        // The holder was told the lease's end.
+        if header.holder(self.work.clock.now).is_some() {
+            header.expires_at = header.expires_at.max(header.leased_until);
+        }
+        if self.space.definition.evict {
+            header.arrival = self.work.clock.next_version();
+        }
+        Mutation::set_header(old, header, Reason::Touched)
+    }
+
+    fn ack(&mut self, old: Record<'_>) -> Mutation {
+        if !old.header.has_new_work() {
+            return Mutation::remove(old, Reason::Acknowledged, self.work.clock);
+        }
+        let mut mutation = self.requeue(old, 0);
+        mutation.start_afresh(old.header.marks.kind);
+        mutation
+    }
+
+    fn fail(&mut self, old: Record<'_>, error: &str, delay_ms: &mut Option<u64>) -> Mutation {
+        if old.header.marks.kind.is_lock() {
+            return self.ack(old);
+        }
+        let mut mutation = self.requeue(old, old.header.deliveries);
+        // A lease without a delivery means that a write has replaced the job that failed.
+        let is_same_job = old.header.deliveries > 0;
+        if is_same_job {
+            mutation.count_failure(error, self.work.attempts_max);
+        }
+        let remaining_ms = old.header.expires_at.millis_since(self.work.clock.now);
+        let backoff = backoff_ms(mutation.header.marks.failures, remaining_ms);
+        *delay_ms =
+            (is_same_job && mutation.reason != Reason::Dead).then_some(delay_ms.unwrap_or(backoff));
+        mutation
     }
 
     fn requeue(&mut self, old: Record<'_>, deliveries: u32) -> Mutation {
@@ -339,6 +454,17 @@ impl Transaction<'_, '_> {
                 field.encode(scalar, &mut encoded).map_err(invalid)?;
             }
         }
+        Ok(self.unchecked_write(key, old, json, expires_at))
+    }
+
+    fn unchecked_write(
+        &mut self,
+        key: &Key,
+        old: Option<Record<'_>>,
+        value: Json,
+        expires_at: Timestamp,
+    ) -> Mutation {
+        let error = old.and_then(|record| record.error.cloned());
         let (old, version) = (
             old.map(|record| record.header),
             self.work.clock.next_version(),
@@ -353,14 +479,16 @@ impl Transaction<'_, '_> {
                 .unwrap_or_default(),
             deliveries: old.map_or(0, |old| old.deliveries),
             hold: Hold::Plain,
+            marks: old.map(|old| old.marks).unwrap_or_default(),
         };
-        Ok(Mutation {
+        Mutation {
             id: key.id,
             header,
             key: key.text.clone(),
-            value: json,
+            value,
+            error,
             reason: Reason::Written,
-        })
+        }
     }
 
     fn take(&mut self, take: &Take) -> Reply {
@@ -388,6 +516,13 @@ impl Transaction<'_, '_> {
                 if self.work.has_leases {
                     header = header.with_lease_capped();
                 }
+                let is_job = header.marks.kind == EntryKind::Plain
+                    && !matches!(take.source, Source::Lock(_));
+                header.marks.attempt = match is_job && self.work.attempts_max.is_some() {
+                    true if take.is_tentative => Attempt::Tentative,
+                    true => Attempt::Running,
+                    false => Attempt::None,
+                };
                 Mutation::set_header(record, header, Reason::Leased)
             }
         };
@@ -398,31 +533,23 @@ impl Transaction<'_, '_> {
 
     fn create_lock(&mut self, key: &Key, lease_ms: u64) -> Reply {
         let now = self.work.clock.now;
-        let mut mutation = self.write(key, None, Json::null(), NEVER)?;
+        let mut mutation = match self.work.has_queues {
+            true => self.unchecked_write(key, None, Json::null(), NEVER),
+            false => self.write(key, None, Json::null(), NEVER)?,
+        };
+        if self.work.has_queues {
+            let (checked, fuel) = self.space.check("null");
+            self.work.fuel += fuel;
+            mutation.header.marks.kind =
+                checked.map_or(EntryKind::HiddenLock, |()| EntryKind::Lock);
+        }
         mutation.header.leased_until = now + lease_ms;
         mutation.header.deliveries = 1;
         self.sizes.1 += mutation.result().map_or(0, Record::size);
-        let entry = mutation.header.entry(key.text.clone(), Json::null(), now);
+        let entry = mutation
+            .header
+            .entry(key.text.clone(), Json::null(), None, now);
         self.mutations.push(mutation);
         Ok(Done::Taken(Box::new(entry)))
-    }
-
-    /// A command that adds no bytes always passes, so that workers can drain a full space.
-    fn check_growth(&self, slot: Slot, bytes_max: u64) -> Result<(), Rejection> {
-        let slot_bytes = self.table.slots.get(slot).map_or(0, |slot| slot.bytes);
-        match self.sizes.1.saturating_sub(self.sizes.0) {
-            0 => Ok(()),
-            _ if self.work.is_memory_full => Err(Code::MemoryFull.with("the grid's memory is full: delete entries, or add memory")),
-            growth if self.table.bytes() + growth > bytes_max => Err(Code::SpaceFull.with(format!(
-                "the space's entries in this partition would exceed {bytes_max} bytes: delete some, or raise the limit with \
-                 `grid space limits {}`",
-                self.space.name
-            ))),
-            growth if slot_bytes + growth > GROUP_BYTES_MAX => Err(Code::SpaceFull.with(format!(
-                "the group and the other entries in its slot would exceed {} MiB: use smaller groups",
-                GROUP_BYTES_MAX >> 20
-            ))),
-            _ => Ok(()),
-        }
     }
 }

@@ -1,17 +1,17 @@
 //! A B+ tree of entries by position, in which each node summarises its subtree.
 //!
-//! The summaries find the oldest entry of any range, and skip any number of leased or expired entries, in O(log n). A library's
-//! ordered maps cannot do that, and further maps by age and by deadline would take more memory.
+//! The summaries find the oldest entry of any range, count it, and skip any number of leased or expired entries, in O(log n). A
+//! library's ordered maps cannot do that, and further maps by age and by deadline would take more memory.
 //!
 //! A *position* is an entry's sort key: its encoded indexed values, if any, then its key. Its *arrival* is its sequence number in
 //! the queue: the oldest entry has the lowest.
 
-use std::ops::Range;
+use std::ops::{Add as _, Range};
 
 use grid_core::Timestamp;
 
 use super::heap::{Handle, Heap};
-use super::record::{Header, NEVER};
+use super::summary::{Predicate, Share, Summary, Totals};
 use crate::ordering::Bounds;
 
 /// A node splits when it has this many items or children. Unit tests need deep trees of few items.
@@ -45,71 +45,12 @@ impl Item for Indexed {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Summary {
-    first_unleased_arrival: u64,
-    last_unleased_expiry: Timestamp,
-    first_expiry: Timestamp,
-    last_expiry: Timestamp,
+fn summary_of(heap: &Heap, item: &impl Item) -> Summary {
+    Summary::new(heap.header(item.handle()))
 }
 
-impl Summary {
-    const EMPTY: Self = Self {
-        first_unleased_arrival: u64::MAX,
-        last_unleased_expiry: Timestamp::ZERO,
-        first_expiry: NEVER,
-        last_expiry: Timestamp::ZERO,
-    };
-
-    pub(super) fn new(header: Header) -> Self {
-        let (first_unleased_arrival, last_unleased_expiry) = match header.leased_until {
-            Timestamp::ZERO => (header.arrival, header.expires_at),
-            _ => (u64::MAX, Timestamp::ZERO),
-        };
-        Self {
-            first_unleased_arrival,
-            last_unleased_expiry,
-            first_expiry: header.expires_at,
-            last_expiry: header.expires_at,
-        }
-    }
-
-    fn of(heap: &Heap, item: &impl Item) -> Self {
-        Self::new(heap.header(item.handle()))
-    }
-
-    fn merge(self, other: Self) -> Self {
-        Self {
-            first_unleased_arrival: self
-                .first_unleased_arrival
-                .min(other.first_unleased_arrival),
-            last_unleased_expiry: self.last_unleased_expiry.max(other.last_unleased_expiry),
-            first_expiry: self.first_expiry.min(other.first_expiry),
-            last_expiry: self.last_expiry.max(other.last_expiry),
-        }
-    }
-
-    fn has_match(&self, predicate: Predicate) -> bool {
-        match predicate {
-            Predicate::All => true,
-            Predicate::Live(now) => now < self.last_expiry,
-            Predicate::Available(now) => now < self.last_unleased_expiry,
-            Predicate::Expired(now) => self.first_expiry <= now,
-            Predicate::ArrivedBy(arrival) => self.first_unleased_arrival <= arrival,
-        }
-    }
-}
-
-/// The entries that a search visits. It skips each subtree that has none.
-#[derive(Clone, Copy)]
-pub(super) enum Predicate {
-    All,
-    Live(Timestamp),
-    /// Live and not leased.
-    Available(Timestamp),
-    Expired(Timestamp),
-    /// Not leased, and at least this old.
-    ArrivedBy(u64),
+fn totals_of(heap: &Heap, item: &impl Item) -> Totals {
+    Totals::of(heap.get(item.handle()))
 }
 
 /// A node has either items or children. Only the root may be empty.
@@ -118,6 +59,8 @@ pub(super) struct Tree<T> {
     items: Vec<T>,
     children: Vec<Self>,
     summary: Summary,
+    /// They include expired entries.
+    pub(super) totals: Totals,
 }
 
 impl<T> Default for Tree<T> {
@@ -126,8 +69,17 @@ impl<T> Default for Tree<T> {
             items: Vec::new(),
             children: Vec::new(),
             summary: Summary::EMPTY,
+            totals: Totals::default(),
         }
     }
+}
+
+/// Whether the start and the end of some bounds may lie within the child `at` of their `span`.
+const fn inherited(has_boundary: [bool; 2], span: &Range<usize>, at: usize) -> [bool; 2] {
+    [
+        has_boundary[0] && at == span.start,
+        has_boundary[1] && at + 1 == span.end,
+    ]
 }
 
 fn upper_half<T>(all: &mut Vec<T>) -> Vec<T> {
@@ -148,9 +100,15 @@ impl<T: Item> Tree<T> {
     }
 
     fn summarise(&self, heap: &Heap) -> Summary {
-        let items = self.items.iter().map(|item| Summary::of(heap, item));
+        let items = self.items.iter().map(|item| summary_of(heap, item));
         let children = self.children.iter().map(|child| child.summary);
         items.chain(children).fold(Summary::EMPTY, Summary::merge)
+    }
+
+    fn add_up(&self, heap: &Heap) -> Totals {
+        let items = self.items.iter().map(|item| totals_of(heap, item));
+        let children = self.children.iter().map(|child| child.totals);
+        items.chain(children).fold(Totals::default(), Totals::add)
     }
 
     /// The child that covers a position or, in a leaf, the number of items below it.
@@ -176,13 +134,14 @@ impl<T: Item> Tree<T> {
         if let Some(upper) = self.insert_and_split(heap, item) {
             let lower = std::mem::take(self);
             self.children = vec![lower, upper];
-            self.summary = self.summarise(heap);
+            (self.summary, self.totals) = (self.summarise(heap), self.add_up(heap));
         }
     }
 
     /// Returns the upper half of a node that has become full.
     fn insert_and_split(&mut self, heap: &Heap, item: T) -> Option<Self> {
-        self.summary = self.summary.merge(Summary::of(heap, &item));
+        self.summary = self.summary.merge(summary_of(heap, &item));
+        self.totals = self.totals + totals_of(heap, &item);
         let at = self.search(heap, item.position(heap));
         match self.children.get_mut(at) {
             Some(child) => {
@@ -197,19 +156,27 @@ impl<T: Item> Tree<T> {
         let mut upper = Self {
             items: upper_half(&mut self.items),
             children: upper_half(&mut self.children),
-            summary: Summary::EMPTY,
+            ..Self::default()
         };
+        upper.totals = upper.add_up(heap);
+        self.totals = self.totals - upper.totals;
         (self.summary, upper.summary) = (self.summarise(heap), upper.summarise(heap));
         Some(upper)
     }
 
-    /// Updates the summaries after the header of the record at this position has changed.
-    pub(super) fn refresh(&mut self, heap: &Heap, position: &[u8]) {
+    /// Updates the nodes after the record at this position has changed.
+    pub(super) fn refresh(&mut self, heap: &Heap, position: &[u8], old: &Share, new: &Share) {
+        if old == new {
+            return;
+        }
         if !self.children.is_empty() {
             let at = self.search(heap, position);
-            self.children[at].refresh(heap, position);
+            self.children[at].refresh(heap, position, old, new);
         }
-        self.summary = self.summarise(heap);
+        self.totals = self.totals + new.1 - old.1;
+        if old.0 != new.0 {
+            self.summary = self.summarise(heap);
+        }
     }
 
     /// The heap must still have the record.
@@ -220,19 +187,21 @@ impl<T: Item> Tree<T> {
         }
     }
 
-    fn remove_and_join(&mut self, heap: &Heap, position: &[u8]) {
-        let at = self.search(heap, position);
+    /// Returns the removed record's totals.
+    fn remove_and_join(&mut self, heap: &Heap, position: &[u8]) -> Totals {
+        let (at, mut removed) = (self.search(heap, position), Totals::default());
         if let Some(child) = self.children.get_mut(at) {
-            child.remove_and_join(heap, position);
+            removed = child.remove_and_join(heap, position);
             if child.width() == 0 {
                 self.children.remove(at);
             }
             self.join_if_sparse(at);
             self.join_if_sparse(at.saturating_sub(1));
         } else if self.items.get(at).map(|item| item.position(heap)) == Some(position) {
-            self.items.remove(at);
+            removed = totals_of(heap, &self.items.remove(at));
         }
-        self.summary = self.summarise(heap);
+        (self.summary, self.totals) = (self.summarise(heap), self.totals - removed);
+        removed
     }
 
     /// Joins a child with the next one, if that leaves room for insertions.
@@ -243,12 +212,48 @@ impl<T: Item> Tree<T> {
             lower.items.append(&mut upper.items);
             lower.children.append(&mut upper.children);
             lower.summary = lower.summary.merge(upper.summary);
+            lower.totals = lower.totals + upper.totals;
             self.children.remove(at + 1);
         }
     }
 
     pub(super) fn first_expiry(&self) -> Option<Timestamp> {
         (self.width() > 0).then_some(self.summary.first_expiry)
+    }
+
+    /// `u64::MAX` if no entry can be evicted.
+    pub(super) const fn first_evictable_arrival(&self) -> u64 {
+        self.summary.first_evictable_arrival
+    }
+
+    /// The totals of the live entries within the bounds.
+    pub(super) fn totals_in(&self, heap: &Heap, bounds: &Bounds, now: Timestamp) -> Totals {
+        self.live_totals(heap, bounds, now, [true; 2])
+    }
+
+    /// See [`Self::first_arrival`] for `has_boundary`.
+    fn live_totals(
+        &self,
+        heap: &Heap,
+        bounds: &Bounds,
+        now: Timestamp,
+        has_boundary: [bool; 2],
+    ) -> Totals {
+        if self.summary.last_expiry <= now {
+            return Totals::default();
+        }
+        if has_boundary == [false; 2] && now < self.summary.first_expiry {
+            return self.totals;
+        }
+        let span = self.span(heap, bounds);
+        let parts = span.clone().map(|at| match self.children.get(at) {
+            Some(child) => child.live_totals(heap, bounds, now, inherited(has_boundary, &span, at)),
+            None if now < heap.header(self.items[at].handle()).expires_at => {
+                totals_of(heap, &self.items[at])
+            }
+            None => Totals::default(),
+        });
+        parts.fold(Totals::default(), Totals::add)
     }
 
     /// The matching items within the bounds, in the order of their positions.
@@ -265,7 +270,7 @@ impl<T: Item> Tree<T> {
                 let (node, mut rest) = path.pop()?;
                 let is_match = |at: &usize| match node.children.get(*at) {
                     Some(child) => child.summary.has_match(predicate),
-                    None => Summary::of(heap, &node.items[*at]).has_match(predicate),
+                    None => summary_of(heap, &node.items[*at]).has_match(predicate),
                 };
                 let found = match reverse {
                     true => rest.rfind(is_match),
@@ -281,7 +286,7 @@ impl<T: Item> Tree<T> {
         })
     }
 
-    /// The oldest item within the bounds that is not leased. It may have expired.
+    /// The oldest waiting item within the bounds. It may have expired.
     pub(super) fn oldest(&self, heap: &Heap, bounds: &Bounds) -> Option<&T> {
         let arrival = self.first_arrival(heap, bounds, [true; 2]);
         let predicate = Predicate::ArrivedBy(arrival.min(u64::MAX - 1));
@@ -291,18 +296,12 @@ impl<T: Item> Tree<T> {
     /// `has_boundary` says whether the start and the end of the bounds may lie within this node.
     fn first_arrival(&self, heap: &Heap, bounds: &Bounds, has_boundary: [bool; 2]) -> u64 {
         if has_boundary == [false; 2] {
-            return self.summary.first_unleased_arrival;
+            return self.summary.first_waiting_arrival;
         }
-        let Range { start, end } = self.span(heap, bounds);
-        let arrivals = (start..end).map(|at| match self.children.get(at) {
-            Some(child) => {
-                let has_boundary = [
-                    has_boundary[0] && at == start,
-                    has_boundary[1] && at + 1 == end,
-                ];
-                child.first_arrival(heap, bounds, has_boundary)
-            }
-            None => Summary::of(heap, &self.items[at]).first_unleased_arrival,
+        let span = self.span(heap, bounds);
+        let arrivals = span.clone().map(|at| match self.children.get(at) {
+            Some(child) => child.first_arrival(heap, bounds, inherited(has_boundary, &span, at)),
+            None => summary_of(heap, &self.items[at]).first_waiting_arrival,
         });
         arrivals.min().unwrap_or(u64::MAX)
     }
@@ -310,7 +309,7 @@ impl<T: Item> Tree<T> {
     /// Whether every node has a valid width and the right summary.
     pub(super) fn is_valid(&self, heap: &Heap) -> bool {
         let is_valid = |child: &Self| child.width() > 0 && child.is_valid(heap);
-        self.summary == self.summarise(heap)
+        (self.summary, self.totals) == (self.summarise(heap), self.add_up(heap))
             && self.width() < NODE_WIDTH_MAX
             && (self.items.is_empty() || self.children.is_empty())
             && self.children.iter().all(is_valid)

@@ -140,7 +140,7 @@ impl Unit {
 impl Units {
     pub(super) fn call(&mut self, entry: &mut dyn Entry, call: Call) -> Called {
         let now = entry.now();
-        let busy_shares = self.registry.count_busy_shares(now);
+        let (busy_shares, caller) = (self.registry.count_busy_shares(now), call.accountable());
         let inputs = Inputs {
             input: call.input.into(),
             caller: call.caller,
@@ -160,7 +160,7 @@ impl Units {
         };
         let called = self.with_unit(entry, &to.unit, |context| {
             let demand = Demand {
-                caller: task.inputs.caller,
+                caller,
                 entity: to.key,
                 now,
                 fuel_per_ms: context.unit.limits.call_share(),

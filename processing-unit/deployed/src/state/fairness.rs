@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use super::share::{Fuel, Share};
 use crate::limits::CALL_FUEL_MAX;
+use crate::messages::Call;
 use crate::outcome::Throttled;
 
 /// The callers or entities whose usage is tracked, at 24 bytes each. Only a few can be heavy at once.
@@ -24,6 +25,21 @@ const LONGEST_COMMAND_COST: u64 = Fuel {
 .command_cost();
 /// Bounds a share's loans, and the usage that counts against a caller or entity.
 const DEBT_FUEL_MAX: u64 = 3 * LONGEST_COMMAND_COST;
+
+impl Call {
+    /// Who is throttled for heavy calls. A service counts as another caller at each entity, so that one slows no other.
+    #[must_use]
+    pub fn accountable(&self) -> Option<Uuid> {
+        let at_entity = |user: Uuid| Uuid::from_u128(user.as_u128() ^ self.to.key.as_u128());
+        self.caller.map(|user| {
+            if self.is_service {
+                at_entity(user)
+            } else {
+                user
+            }
+        })
+    }
+}
 
 /// A unit's replicated record of who uses its shares. Snapshots store these types by field position.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

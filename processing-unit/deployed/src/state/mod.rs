@@ -67,6 +67,8 @@ pub trait Entry {
     fn has_large_units(&self) -> bool;
     /// Whether the entry's feature level is at least `LEVEL_LEASES`, which changes the rules of spaces.
     fn has_leases(&self) -> bool;
+    /// Whether the entry's feature level is at least `LEVEL_QUEUES`, which changes the rules of locks, jobs and owners.
+    fn has_queues(&self) -> bool;
     /// Whether the entry's feature level is at least `LEVEL_UNIT_CHANGES`, which changes the rules of migrations and limits.
     fn has_unit_changes(&self) -> bool;
     /// Whether work that adds data must be rejected or wait.

@@ -59,6 +59,8 @@ struct CapturedQuery {
     to: Address,
     handler: Handler,
     inputs: Inputs,
+    /// See [`Call::accountable`].
+    caller: Option<Uuid>,
     entity: Option<Entity>,
     scope: Scope,
     fuel_per_ms: u64,
@@ -71,6 +73,7 @@ impl CapturedQuery {
             to,
             handler,
             inputs,
+            caller,
             entity,
             scope,
             fuel_per_ms,
@@ -78,7 +81,7 @@ impl CapturedQuery {
         } = self;
         let now = inputs.now;
         let demand = Demand {
-            caller: inputs.caller,
+            caller,
             entity: to.key,
             now,
             fuel_per_ms,
@@ -327,6 +330,7 @@ impl Units {
             fuel_per_ms: unit.limits.call_share(),
             handler,
             inputs: task.inputs,
+            caller: call.accountable(),
             entity,
             local: self.local.get(&to.unit).cloned().unwrap_or_default(),
         })
@@ -370,6 +374,9 @@ impl Units {
             limits: unit.effective_limits(),
             is_space: unit.awaits_space(),
             leased: 0,
+            waiting: 0,
+            delayed: 0,
+            dead: 0,
         };
         match self.spaces.table(name) {
             Some(table) => table.status(status),

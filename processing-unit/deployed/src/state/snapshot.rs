@@ -3,7 +3,7 @@
 //! Format 2 appends the state that `LEVEL_FAULT_ISOLATION` has added. A slot without any keeps format 1, which older builds read.
 //! Format 3 likewise appends that of `LEVEL_LARGE_UNITS`: further fields of the units, the entities that format 1 cannot hold, and
 //! the remains of deleted entities. Format 4 appends the spaces of `LEVEL_SPACES`, and format 5 their state of `LEVEL_LEASES`.
-//! Format 6 appends the units' state of `LEVEL_UNIT_CHANGES`.
+//! Format 6 appends the units' state of `LEVEL_UNIT_CHANGES`, and format 7 the entries' marks of `LEVEL_QUEUES`.
 //!
 //! A partition's *home* key selects the slot that stores its partition-wide state. *Remains* are the data of a deleted entity
 //! that is not freed yet.
@@ -33,6 +33,7 @@ const FORMAT_LARGE_UNITS: u16 = 3;
 const FORMAT_SPACES: u16 = 4;
 const FORMAT_LEASES: u16 = 5;
 const FORMAT_UNIT_CHANGES: u16 = 6;
+const FORMAT_QUEUES: u16 = 7;
 
 /// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
 type BacklogSection = (
@@ -148,10 +149,12 @@ impl View {
             .filter_map(|(name, unit)| Some((name, unit.versions.stored_defaults()?)))
             .collect();
         let leases = self.spaces.lease_sections(slot, registry.is_some());
+        let marks = self.spaces.mark_sections(slot);
         let format = match (
             extensions.len() + extended.len() + remains.len(),
             backlogs.len() + errors.len(),
         ) {
+            _ if !marks.is_empty() => FORMAT_QUEUES,
             _ if !fairness.is_empty() || !defaults.is_empty() || !chains.is_empty() => {
                 FORMAT_UNIT_CHANGES
             }
@@ -187,9 +190,10 @@ impl View {
             codec::encode_into(&chains, out)?;
             codec::encode_into(&fairness, out)?;
             codec::encode_into(&answers, out)?;
-        }
-        if format >= FORMAT_UNIT_CHANGES {
             codec::encode_into(&defaults, out)?;
+        }
+        if format >= FORMAT_QUEUES {
+            codec::encode_into(&marks, out)?;
         }
         Ok(())
     }
@@ -212,10 +216,10 @@ impl Units {
     /// If [`View::encode_slot`] has not written the bytes.
     pub fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let (found, rest) = codec::decode_prefix(bytes)?;
-        if !(FORMAT_FIRST..=FORMAT_UNIT_CHANGES).contains(&found) {
+        if !(FORMAT_FIRST..=FORMAT_QUEUES).contains(&found) {
             return Err(CodecError::Version {
                 found,
-                supported: FORMAT_UNIT_CHANGES,
+                supported: FORMAT_QUEUES,
             });
         }
         let (registry, mut rest): (Option<Registry>, _) = codec::decode_prefix(rest)?;
@@ -280,6 +284,9 @@ impl Units {
                     .versions_mut()
                     .restore_defaults(defaults);
             }
+        }
+        if found >= FORMAT_QUEUES {
+            rest = self.spaces.restore_marks(rest)?;
         }
         self.schedule();
         Ok(rest)

@@ -63,11 +63,15 @@ impl UnitContext<'_> {
         &mut self,
         task: impl FnOnce(&mut Table, &mut StepContext<'_>) -> T,
     ) -> Option<(T, u64)> {
+        let space = self.unit.versions.space();
+        let attempts_max = space.and_then(|space| space.definition.attempts);
         let (table, clock) = self.spaces.open(self.name, self.entry.now())?;
         let mut work = StepContext {
             clock,
             is_memory_full: self.entry.is_memory_full(),
             has_leases: self.entry.has_leases(),
+            has_queues: self.entry.has_queues(),
+            attempts_max,
             emit: &mut |change| self.entry.emit(Change::Space(change)),
             fuel: 0,
         };

@@ -89,6 +89,29 @@ fn others_succeed_while_one_caller_exhausts_its_fuel_and_one_entity_is_full() {
 }
 
 #[test]
+fn a_services_heavy_entity_slows_only_that_entity() {
+    let (mut grid, _, heavy) = grid_with_full_entity();
+    let light = grid.entity_in("test/thing/third", 0);
+    let mut refused = 0;
+    for _ in 0..300 {
+        grid.run_for(5);
+        let [spin, note] = [(&heavy, "spin"), (&light, "note")].map(|(entity, name)| {
+            let call = Call {
+                is_service: true,
+                ..call_by(&grid, 0, entity, name)
+            };
+            let Reply::Called(called) = grid.send(&Command::Call(call)) else {
+                panic!()
+            };
+            called
+        });
+        refused += u32::from(spin.outcome.throttled().is_some());
+        note.done();
+    }
+    assert!(refused > 290, "{refused}");
+}
+
+#[test]
 fn expensive_queries_throttle_only_their_caller() {
     let (grid, _, room) = grid_with_full_entity();
     let refused = Throttled::Caller.outcome();

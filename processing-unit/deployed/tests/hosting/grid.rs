@@ -47,6 +47,10 @@ impl Entry for FakeEntry {
         self.has_large_units
     }
 
+    fn has_queues(&self) -> bool {
+        self.has_large_units
+    }
+
     fn has_large_units(&self) -> bool {
         self.has_large_units
     }
@@ -359,6 +363,7 @@ impl Grid {
             roles: self.roles,
             own_roles: Vec::new(),
             claims: String::new(),
+            is_service: false,
         }
     }
 

@@ -66,6 +66,22 @@ pub(super) struct Operation {
     pub(super) if_version: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) delay_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) kind: Option<String>,
+}
+
+impl Operation {
+    pub(super) const fn new(op: &'static str, key: String) -> Self {
+        Self {
+            op,
+            key,
+            value: None,
+            ttl_ms: None,
+            if_version: None,
+            delay_ms: None,
+            kind: None,
+        }
+    }
 }
 
 /// The rejection in an operation's result.

@@ -43,10 +43,19 @@ pub(crate) struct Settings {
     /// Each user's rights to the keys that begin with their ID: read, write, take
     #[arg(long, value_name = "RIGHTS")]
     owner: Vec<String>,
+    /// Bytes of one owner in a partition; 0 for a 32nd of the space's budget
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    owner_bytes: Option<u64>,
+    /// Failed attempts after which a job is dead; 0 for no limit
+    #[arg(long, value_name = "N")]
+    attempts: Option<u32>,
+    /// When full, remove the oldest entries; only at creation
+    #[arg(long)]
+    evict: bool,
     /// Publish changes, with their values, through `grid export`
     #[arg(long)]
     export: bool,
-    /// Changes that SQL keeps: all (at first), none, or days such as 7d
+    /// Changes that SQL keeps: all (at first; none with --evict), none, or days such as 7d
     #[arg(long, value_name = "TIME", value_parser = history)]
     history: Option<History>,
     /// Keep entries and history out of SQL; only at creation
@@ -130,9 +139,22 @@ impl Settings {
         definition.ttl_ms = self.ttl.or(definition.ttl_ms).filter(|ms| *ms > 0);
         definition.export |= self.export;
         definition.no_sql |= self.no_sql;
+        definition.evict |= self.evict;
+        definition.attempts = self
+            .attempts
+            .or(definition.attempts)
+            .filter(|count| *count > 0);
+        definition.owner_bytes = self
+            .owner_bytes
+            .or(definition.owner_bytes)
+            .filter(|bytes| *bytes > 0);
         if let Some(History(days)) = self.history {
             if definition.no_sql && days != Some(0) {
                 let message = "a space outside SQL has no history: leave out --history";
+                return Err(Failure::Usage(message.to_owned()).into());
+            }
+            if definition.evict && days.is_none() {
+                let message = "a space that evicts cannot keep all history: give --history in days";
                 return Err(Failure::Usage(message.to_owned()).into());
             }
             definition.history_days = days;

@@ -78,6 +78,9 @@ pub(super) struct Selection {
 pub(crate) struct QueryArgs {
     #[command(flatten)]
     selection: Selection,
+    /// Only the entries in this state
+    #[arg(long, value_parser = ["waiting", "delayed", "leased", "dead", "result"])]
+    state: Option<String>,
     /// Start with the highest keys or values
     #[arg(long)]
     reverse: bool,
@@ -103,6 +106,27 @@ pub(super) struct Entry {
     pub(super) leased_until: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     deliveries: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failures: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) kind: Option<String>,
+}
+
+impl Entry {
+    fn line(&self) -> String {
+        let mut line = format!("{}  {}", self.key, self.value.as_str());
+        line.extend(self.kind.iter().map(|kind| format!("  ({kind})")));
+        let failures = self.failures.unwrap_or_default();
+        line.extend(self.error.iter().map(|error| {
+            format!(
+                "\n    failures: {failures}; last error: {}",
+                error.replace('\n', " ")
+            )
+        }));
+        line
+    }
 }
 
 #[derive(Deserialize, Serialize)]
@@ -122,12 +146,11 @@ impl Target {
     ) -> anyhow::Result<Value> {
         let op = if value.is_some() { "write" } else { "delete" };
         let operation = Operation {
-            op,
-            key: self.entry.key.clone(),
             value,
             ttl_ms,
             if_version: self.if_version,
             delay_ms,
+            ..Operation::new(op, self.entry.key.clone())
         };
         let result = self
             .entry
@@ -273,7 +296,12 @@ pub(super) async fn query(context: &Context, args: &QueryArgs) -> anyhow::Result
     let api = context.api()?;
     let found = args.selection.space.describe(&api).await?;
     let path = args.selection.path(&found, Some(args.limit))?
-        + if args.reverse { "&reverse=true" } else { "" };
+        + if args.reverse { "&reverse=true" } else { "" }
+        + &args
+            .state
+            .as_ref()
+            .map(|state| format!("&state={state}"))
+            .unwrap_or_default();
     let has_digits = args
         .selection
         .conditions
@@ -290,11 +318,7 @@ pub(super) async fn query(context: &Context, args: &QueryArgs) -> anyhow::Result
         };
         let page = page(&api, &path, after).await?;
         context.output.result(&page, || {
-            let lines: Vec<String> = page
-                .items
-                .iter()
-                .map(|entry| format!("{}  {}", entry.key, entry.value.as_str()))
-                .collect();
+            let lines: Vec<String> = page.items.iter().map(Entry::line).collect();
             match lines.is_empty() {
                 true => none.to_owned(),
                 false => {

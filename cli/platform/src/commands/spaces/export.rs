@@ -46,12 +46,18 @@ async fn write(context: &Context, args: &ExportArgs, out: impl Write) -> anyhow:
     let (mut after, mut count) = (None, 0);
     loop {
         let page = page(&api, &path, after).await?;
-        for entry in page.items {
+        // A lock has no value, and ends with its holder.
+        for entry in page
+            .items
+            .into_iter()
+            .filter(|entry| entry.kind.as_deref() != Some("lock"))
+        {
             writer.add(&Saved {
                 key: entry.key,
                 value: entry.value,
                 expires_at: entry.expires_at,
                 leased_until: entry.leased_until,
+                kind: entry.kind,
             })?;
             count += 1;
         }

@@ -86,7 +86,7 @@ async fn write_batch(
     supports_delays: bool,
 ) -> anyhow::Result<bool> {
     let (mut operations, mut lines, mut bytes) = (Vec::new(), Vec::new(), 0);
-    let now_ms = jiff::Timestamp::now().as_millisecond();
+    let now_ms = grid::time::now_utc().as_millisecond();
     while operations.len() < BATCH_OPERATIONS_MAX
         && bytes < BATCH_BYTES
         && let Some((line, row)) = reader.read()?
@@ -113,6 +113,7 @@ async fn write_batch(
             ttl_ms,
             if_version: args.keep_existing.then_some(0),
             delay_ms: delay_ms.filter(|_| supports_delays),
+            kind: row.kind,
         });
     }
     if operations.is_empty() {
@@ -135,6 +136,7 @@ async fn write_batch(
 
 pub(super) async fn run(context: &Context, args: &ImportArgs) -> anyhow::Result<()> {
     let api = context.api()?;
+    crate::common::grid_time::learn_from(&api).await;
     let found = args.space.describe(&api).await?;
     let rules = Rules::new(&found.space, found.active()?)?;
     let mut report = Report::default();

@@ -26,6 +26,9 @@ pub(super) fn notes(found: &Described) -> Vec<String> {
     if found.closed {
         notes.push(format!("{name} is closed to users until it has roles: `grid space alter {name} --read ROLES --write ROLES`"));
     }
+    if found.status.dead > 0 {
+        notes.push(format!("{name} has dead jobs: see `grid space query {name} --state dead`, and `grid space retry`"));
+    }
     for (index, status) in &found.status.indexes {
         let index = index.trim_start_matches("entry/");
         if status.unfilled > 0 {
@@ -45,13 +48,25 @@ pub(super) fn notes(found: &Described) -> Vec<String> {
 }
 
 fn figures(spaces: &[Described]) -> String {
-    let mut rows = table(["space", "entries", "leased", "size", "fullest partition"]);
+    let mut rows = table([
+        "space",
+        "entries",
+        "waiting",
+        "delayed",
+        "leased",
+        "dead",
+        "size",
+        "fullest partition",
+    ]);
     for found in spaces {
         let budget = HumanBytes(found.status.limits.unit_bytes());
         rows.add_row([
             found.space.clone(),
             with_commas(found.entries),
+            with_commas(found.status.waiting),
+            with_commas(found.status.delayed),
             with_commas(found.status.leased),
+            with_commas(found.status.dead),
             HumanBytes(found.bytes).to_string(),
             format!("{} of {budget}", HumanBytes(found.fullest_partition_bytes)),
         ]);
@@ -91,16 +106,38 @@ fn settings(found: &Described, definition: &Definition) -> String {
         Retention::Days(days) => (view, format!("{days}d")),
         Retention::NoSql => ("no".to_owned(), "none".to_owned()),
     };
+    let share = definition
+        .owner_bytes
+        .map(|bytes| format!("; {} each", HumanBytes(bytes)));
     let lines = [
         ("indexes", indexes.join("  ")),
         (
             "lifetime",
             definition.ttl_ms.map(lifetime_text).unwrap_or_default(),
         ),
+        (
+            "attempts",
+            definition
+                .attempts
+                .map(|count| count.to_string())
+                .unwrap_or_default(),
+        ),
+        (
+            "when full",
+            if definition.evict {
+                "evicts"
+            } else {
+                "rejects"
+            }
+            .to_owned(),
+        ),
         ("read", roles(&definition.roles.read)),
         ("write", roles(&definition.roles.write)),
         ("take", roles(&definition.roles.take)),
-        ("owner", definition.roles.owner.join(", ")),
+        (
+            "owner",
+            definition.roles.owner.join(", ") + &share.unwrap_or_default(),
+        ),
         (
             "exported",
             if definition.export { "yes" } else { "no" }.to_owned(),

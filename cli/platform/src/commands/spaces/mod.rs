@@ -9,6 +9,7 @@ mod export;
 mod files;
 mod import;
 mod listings;
+mod retry;
 
 use clap::Subcommand;
 use cli_shared::context::Context;
@@ -20,7 +21,7 @@ use admin::SpaceName;
 pub(crate) enum SpaceCommand {
     /// Create a space, which holds JSON entries by key
     Create(Box<definition::Settings>),
-    /// Change a space's indexes, lifetime, schema or roles; other settings stay
+    /// Change a space's indexes, lifetime, attempts, schema or roles; other settings stay
     Alter(Box<definition::AlterArgs>),
     /// List the spaces with their figures
     List,
@@ -44,6 +45,8 @@ pub(crate) enum SpaceCommand {
     Delete(entries::Target),
     /// List entries by key prefix, or by indexed fields
     Query(entries::QueryArgs),
+    /// Return dead jobs to their queue
+    Retry(retry::RetryArgs),
     /// Check a CSV or JSON Lines file, then write its entries
     Import(import::ImportArgs),
     /// Save entries as JSON Lines or CSV
@@ -62,6 +65,7 @@ pub(crate) async fn run(context: &Context, command: SpaceCommand) -> anyhow::Res
         SpaceCommand::Get(args) => entries::get(context, &args).await,
         SpaceCommand::Delete(args) => entries::delete(context, &args).await,
         SpaceCommand::Query(args) => entries::query(context, &args).await,
+        SpaceCommand::Retry(args) => retry::run(context, &args).await,
         SpaceCommand::Import(args) => import::run(context, &args).await,
         SpaceCommand::Export(args) => export::run(context, &args).await,
     }

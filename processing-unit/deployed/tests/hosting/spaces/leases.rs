@@ -54,6 +54,7 @@ fn is_served(grid: &mut Grid, source: &Source, id: u32) -> bool {
             waited_ms: 10 * id,
             remaining_ms: 60_000,
         }),
+        is_tentative: false,
     };
     matches!(
         grid.command_as(anyone(), Action::Take(take)).unwrap(),
@@ -114,6 +115,69 @@ fn a_lock_exists_only_while_it_is_held() {
         [1, 2].map(|id| is_served(&mut grid, &source, id)),
         [false, true]
     );
+}
+
+#[test]
+fn a_lock_leaves_nothing_behind_and_never_touches_a_value() {
+    for (definition, is_visible) in [("{}", true), (r#"{"schema":{"type":"number"}}"#, false)] {
+        let (mut grid, source) = (Grid::with_space(definition), Source::Lock(key("lock")));
+        let lock = |grid: &mut Grid| grid.take(source.clone(), Some(100)).unwrap().version;
+        let version = lock(&mut grid);
+        grid.check();
+        assert_eq!(grid.get("lock").is_some(), is_visible);
+        assert_eq!(
+            grid.keys_where("{}").unwrap().len(),
+            usize::from(is_visible)
+        );
+        grid.edit("lock", Edit::Release { version }).unwrap();
+        assert_eq!(grid.status().entities, 0);
+        lock(&mut grid);
+        grid.run_for(100);
+        assert_eq!(grid.status().entities, 0, "after a crash");
+
+        let version = lock(&mut grid);
+        let fenced = Operation {
+            condition: Some(Precondition::OneOf(vec![version])),
+            ..operation("lock", write("450", None))
+        };
+        grid.command_as(anyone(), Action::One(fenced)).unwrap();
+        grid.edit("lock", Edit::Release { version }).unwrap();
+        lock(&mut grid);
+        grid.run_for(100);
+        assert_eq!(grid.get("lock").unwrap().value, json("450"));
+    }
+    let mut grid = Grid::with_space("{}");
+    grid.put("lock", "null");
+    let version = grid
+        .take(Source::Lock(key("lock")), Some(100))
+        .unwrap()
+        .version;
+    grid.edit("lock", Edit::Release { version }).unwrap();
+    assert!(grid.get("lock").is_some(), "null is a value");
+}
+
+#[test]
+fn a_locked_key_without_a_value_is_written_like_an_absent_one() {
+    let mut grid = Grid::with_space(r#"{"ttl_ms":500,"schema":{"type":"number"}}"#);
+    let creation = Operation {
+        condition: Some(Precondition::OneOf(vec![0])),
+        ..operation("created", write("1", None))
+    };
+    for first in [creation, operation("counted", increment(None, "1"))] {
+        let name = first.key.text.clone();
+        let version = grid
+            .take(Source::Lock(key(&name)), Some(100))
+            .unwrap()
+            .version;
+        grid.command_as(anyone(), Action::One(first)).unwrap();
+        grid.edit(&name, Edit::Ack { version }).unwrap();
+        let entry = grid.get(&name).unwrap();
+        assert_eq!(
+            (entry.value, entry.expires_at),
+            (json("1"), Some(grid.now + 500))
+        );
+    }
+    grid.check();
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Tests of spaces, and the requests that a gateway would send to the space `jobs`.
 
 mod bounds;
+mod capacity;
+mod jobs;
 mod leases;
 mod model;
 mod operations;
@@ -9,8 +11,8 @@ use std::sync::Arc;
 
 use deployed_units::limits::VALUE_BYTES_MAX;
 use deployed_units::spaces::{
-    self, Action, Caller, Code, Definition, Done, Edit, Entry, Filter, Found, Key, Operation, Page,
-    Read, Rejection, Source, Take, Written,
+    self, Action, Caller, Code, Counts, Definition, Done, Edit, Entry, EntryKind, Filter, Found,
+    Key, Operation, Page, Read, Rejection, Source, State, Take, Written,
 };
 use deployed_units::{self as units, Answer, Command, Json, Query, Reply, home_keys};
 use grid_core::SlotLayout;
@@ -69,6 +71,7 @@ fn operation(text: &str, edit: Edit) -> Operation {
         condition: None,
         edit,
         delay_ms: None,
+        kind: EntryKind::Plain,
     }
 }
 
@@ -133,6 +136,7 @@ impl Grid {
                 lease_ms,
                 will_retry: false,
                 waiter: None,
+                is_tentative: false,
             }),
         ) {
             Ok(Done::Taken(entry)) => Some(*entry),
@@ -161,8 +165,30 @@ impl Grid {
         }
     }
 
-    /// Follows the cursors through all pages.
+    fn count(&self, filter: &Filter) -> Counts {
+        let count_in = |home| {
+            let filter = filter.clone();
+            match self.read_as(anyone(), true, Read::Count { home, filter }) {
+                Ok(Found::Count(counts)) => counts,
+                other => panic!("{other:?}"),
+            }
+        };
+        let all = home_keys(layout()).into_iter().map(count_in);
+        all.fold(Counts::default(), |sum, counts| sum + counts)
+    }
+
     fn select(&self, filter: &Filter, reverse: bool, limit: u32) -> Result<Vec<Entry>, Rejection> {
+        self.select_in(None, filter, reverse, limit)
+    }
+
+    /// Follows the cursors through all pages.
+    fn select_in(
+        &self,
+        state: Option<State>,
+        filter: &Filter,
+        reverse: bool,
+        limit: u32,
+    ) -> Result<Vec<Entry>, Rejection> {
         let (mut entries, mut after) = (Vec::new(), None);
         loop {
             let page_of = |home: Uuid| {
@@ -172,6 +198,7 @@ impl Grid {
                     after: after.clone(),
                     reverse,
                     limit,
+                    state,
                 };
                 match self.read_as(anyone(), false, read)? {
                     Found::Page(page) => Ok(page),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use deployed_units::spaces::{Precondition, Space};
+use deployed_units::spaces::{Marks, Precondition, Space};
 use deployed_units::{Change, Row};
 use grid_core::Timestamp;
 use proptest::prelude::*;
@@ -23,7 +23,9 @@ static KEYS: LazyLock<Vec<Key>> = LazyLock::new(|| {
 type Fields = [Option<i64>; 2];
 /// A prefix, conditions, and the sort key of a matching value.
 type Case = (&'static str, &'static str, fn(Fields) -> Option<Fields>);
-const FILTERS: [Case; 6] = [
+/// A take cannot use the filters after these.
+const TAKE_FILTERS: usize = 6;
+const FILTERS: [Case; 8] = [
     ("", "{}", |_| Some([None; 2])),
     ("k1", "{}", |_| Some([None; 2])),
     ("", r#"{"a":1}"#, |[a, b]| (a? == 1).then_some([a, b])),
@@ -34,6 +36,10 @@ const FILTERS: [Case; 6] = [
         (a? == 0 && b? < 1).then_some([a, b])
     }),
     ("{g}", r#"{"b":0}"#, |[_, b]| (b? == 0).then_some([b, None])),
+    ("k1", r#"{"b":{"gte":0}}"#, |[_, b]| {
+        (b? >= 0).then_some([b, None])
+    }),
+    ("k", r#"{"a":1}"#, |[a, b]| (a? == 1).then_some([a, b])),
 ];
 
 #[derive(Clone, Debug)]
@@ -46,12 +52,16 @@ enum Verb {
     Ack,
     Renew,
     Release(Option<u64>),
+    /// With a delay, since the backoff would outlast most entries.
+    Fail,
+    Touch(u64),
 }
 
 impl Verb {
     const fn delay_ms(&self) -> Option<u64> {
         match *self {
             Self::Write(_, _, delay_ms) | Self::Release(delay_ms) => delay_ms,
+            Self::Fail => Some(20),
             _ => None,
         }
     }
@@ -82,6 +92,7 @@ fn step() -> impl Strategy<Value = Step> {
                 .prop_map(|(fields, ttl_ms, delay_ms)| Verb::Write(fields, ttl_ms, delay_ms)),
             1 => field().prop_map(Verb::SetB),
             5 => prop::sample::select(vec![Verb::AddToB, Verb::Delete, Verb::Ack, Verb::Renew, Verb::Release(None), Verb::Release(Some(50))]),
+            2 => prop_oneof![Just(Verb::Fail), ms(1).prop_map(Verb::Touch)],
         ];
         (0..keys, verb, prop::option::weighted(0.2, any::<bool>()))
     };
@@ -89,7 +100,7 @@ fn step() -> impl Strategy<Value = Step> {
         12 => request(KEYS.len()).prop_map(|one| Step::Batch(vec![one])),
         3 => prop::collection::vec(request(GROUPED), 2..4).prop_map(Step::Batch),
         2 => (0..KEYS.len(), prop::option::of(ms(1))).prop_map(|(key, lease_ms)| Step::TakeKey(key, lease_ms)),
-        4 => (0..FILTERS.len(), 0..3_usize).prop_map(|(case, partition)| Step::TakeMatch { case, partition }),
+        4 => (0..TAKE_FILTERS, 0..3_usize).prop_map(|(case, partition)| Step::TakeMatch { case, partition }),
         1 => ms(0).prop_map(Step::Lag),
         1 => Just(Step::Compare),
     ]
@@ -103,12 +114,21 @@ struct Stored {
     expires_at: Option<Timestamp>,
     leased_until: Option<Timestamp>,
     deliveries: u32,
+    failures: u32,
     /// The versions of the last take, and of its holder's latest write.
     held: [u64; 2],
     delayed_until: Option<Timestamp>,
 }
 
 impl Stored {
+    const fn state(&self) -> State {
+        match (self.leased_until, self.delayed_until) {
+            (Some(_), _) => State::Leased,
+            (None, Some(_)) => State::Delayed,
+            (None, None) => State::Waiting,
+        }
+    }
+
     fn lease_until(&mut self, end: Timestamp) {
         self.leased_until = Some(end.min(self.expires_at.unwrap_or(end)));
     }
@@ -139,6 +159,7 @@ impl Model {
             expires_at,
             leased_until,
             deliveries,
+            failures,
             delayed_until,
             ..
         } = self.entries[&key];
@@ -149,6 +170,11 @@ impl Model {
             expires_at,
             leased_until: leased_until.or(delayed_until),
             deliveries,
+            marks: Marks {
+                failures,
+                ..Marks::default()
+            },
+            error: (failures > 0).then(|| "boom".to_owned()),
         }
     }
 
@@ -174,6 +200,13 @@ impl Model {
                 lease_ms: 150,
             },
             Verb::Release(_) => Edit::Release { version },
+            Verb::Fail => Edit::Fail {
+                version,
+                error: "boom".to_owned(),
+            },
+            Verb::Touch(ttl_ms) => Edit::Touch {
+                ttl_ms: Some(ttl_ms),
+            },
         };
         let condition =
             holds.map(|holds| Precondition::OneOf(vec![if holds { seen.version } else { 1 }]));
@@ -182,6 +215,7 @@ impl Model {
             condition,
             edit,
             delay_ms: verb.delay_ms(),
+            kind: EntryKind::Plain,
         }
     }
 
@@ -197,22 +231,32 @@ impl Model {
             expires_at: Some(now + 500),
             ..Stored::default()
         });
+        let is_holder = holds.is_some() && new.held[1] == new.version;
+        // A write has replaced the job that fails.
+        let delay_ms = verb
+            .delay_ms()
+            .filter(|_| !matches!(verb, Verb::Fail) || new.deliveries > 0);
         match *verb {
             _ if holds.is_some_and(|holds| !holds || seen.version != new.version) => {
                 return Err(Code::VersionConflict);
             }
             Verb::SetB(_) if old.is_none() => return Err(Code::NotFound),
-            Verb::Ack | Verb::Renew | Verb::Release(_)
+            Verb::Touch(_) if old.is_none() => return Ok(()),
+            Verb::Touch(ttl_ms) => new.expires_at = Some(now + ttl_ms),
+            Verb::Ack | Verb::Renew | Verb::Release(_) | Verb::Fail
                 if new.leased_until.is_none() || !new.held.contains(&seen.held[key % 2]) =>
             {
                 return Err(Code::LeaseLost);
             }
             Verb::Ack if new.held[1] != new.version => {
-                (new.leased_until, new.deliveries) = (None, 0)
+                (new.leased_until, new.deliveries, new.failures) = (None, 0, 0)
             }
             Verb::Delete | Verb::Ack => return Ok(()),
             Verb::Write(fields, ttl_ms, _) => {
                 new.delayed_until = None;
+                if !(is_holder && new.leased_until.is_some()) {
+                    (new.deliveries, new.failures) = (0, 0);
+                }
                 (new.fields, new.expires_at) = (
                     fields,
                     (ttl_ms != Some(0)).then(|| now + ttl_ms.unwrap_or(500)),
@@ -222,20 +266,23 @@ impl Model {
             Verb::AddToB => *new.fields[1].get_or_insert(0) += 1,
             Verb::Renew => new.lease_until(now + 150),
             Verb::Release(_) => new.leased_until = None,
+            Verb::Fail => {
+                new.leased_until = None;
+                new.failures += u32::from(new.deliveries > 0);
+            }
         }
-        new.delayed_until = new.delayed_until.max(verb.delay_ms().map(|ms| now + ms));
+        new.delayed_until = new.delayed_until.max(delay_ms.map(|ms| now + ms));
         new.expires_at = new.expires_at.and(new.expires_at.max(new.leased_until));
         if new.expires_at.is_some() && new.expires_at <= new.delayed_until {
             return Err(Code::BadRequest);
         }
-        let is_holder = holds.is_some() && new.held[1] == new.version;
-        if !matches!(verb, Verb::Renew) {
+        if !matches!(verb, Verb::Renew | Verb::Touch(_)) {
             new.version = self.record_version(*key, issued);
             if is_holder {
                 new.held[1] = new.version;
             }
         }
-        if old.is_none() || matches!(verb, Verb::Release(_) | Verb::Ack) {
+        if old.is_none() || matches!(verb, Verb::Release(_) | Verb::Ack | Verb::Fail) {
             new.arrival = new.version;
         }
         self.entries.insert(*key, new);
@@ -335,11 +382,22 @@ impl Model {
                 .map(|(_, key)| self.entry(*key))
                 .collect();
             assert_eq!(grid.select(&filter, false, 3).unwrap(), expected);
+            let counts = grid.count(&filter);
+            for state in [State::Waiting, State::Delayed, State::Leased] {
+                let in_state = |(_, key): &(Fields, usize)| self.entries[key].state() == state;
+                let wanted = self.matching(case).into_iter().filter(in_state);
+                let wanted: Vec<_> = wanted.map(|(_, key)| self.entry(key)).collect();
+                assert_eq!(counts.of(state), wanted.len() as u64);
+                assert_eq!(
+                    grid.select_in(Some(state), &filter, false, 2).unwrap(),
+                    wanted
+                );
+            }
             expected.reverse();
             assert_eq!(grid.select(&filter, true, 2).unwrap(), expected);
 
             let plan = filter
-                .plan(space.entity.indexes().map(|(_, _, index)| index))
+                .plan_reading(space.entity.indexes().map(|(_, _, index)| index))
                 .unwrap();
             let mut copy = BTreeMap::new();
             for change in changes.clone() {

@@ -94,6 +94,7 @@ fn bad_input_changes_nothing() {
                 lease_ms: None,
                 will_retry: false,
                 waiter: None,
+                is_tentative: false,
             }),
             Code::BadRequest,
         ),
@@ -240,6 +241,7 @@ fn each_permission_admits_only_its_operations() {
             lease_ms: None,
             will_retry: false,
             waiter: None,
+            is_tentative: false,
         };
         [
             code(grid.read_as(caller(), false, Read::Entry(key("k").id))),

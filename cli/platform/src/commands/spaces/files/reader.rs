@@ -24,14 +24,18 @@ const ERRORS_SHOWN_MAX: usize = 20;
 const PASS_KEYS_MAX: u64 = if cfg!(test) { 2 } else { 4_000_000 };
 /// Titles and remarks may precede the headings.
 const HEADING_LINE_MAX: u64 = 30;
-/// The fields of an entry in the API. The grid assigns `version` and `deliveries` anew.
-const ENTRY_FIELDS: [&str; 6] = [
+/// The fields of an entry in the API. The grid assigns `version` anew, and a job starts without a past.
+const ENTRY_FIELDS: [&str; 10] = [
     "key",
     "value",
     "expires_at",
     "version",
     "leased_until",
     "deliveries",
+    "failures",
+    "error",
+    "kind",
+    "tentative",
 ];
 const KEY_ADVICE: &str = "name the column or field that has the keys with --key";
 
@@ -99,10 +103,16 @@ pub(crate) struct Row {
     pub(crate) value: Json,
     pub(crate) expiry: Expiry,
     leased_until_ms: Option<i64>,
+    pub(crate) kind: Option<String>,
 }
 
 impl Row {
-    fn new(key: &str, json: &str, expiry: Expiry, leased_until: &str) -> Result<Self, String> {
+    fn new(
+        key: &str,
+        json: &str,
+        expiry: Expiry,
+        [leased_until, kind]: [&str; 2],
+    ) -> Result<Self, String> {
         let value = Json::parse_value(json.as_bytes(), VALUE_BYTES_MAX)
             .map_err(|reason| format!("the value {reason}"))?;
         Ok(Self {
@@ -110,6 +120,11 @@ impl Row {
             value,
             expiry,
             leased_until_ms: time_ms("leased_until", leased_until)?,
+            kind: match kind.trim().to_lowercase().as_str() {
+                "" | "null" => None,
+                kind @ ("result" | "dead") => Some(kind.to_owned()),
+                _ => return Err("`kind` is result, dead or empty".to_owned()),
+            },
         })
     }
 
@@ -343,7 +358,7 @@ impl Reader {
                 .map_err(|_| format!("`{name}` must be a text or a number"))?,
         };
         if self.key.is_some() {
-            return Row::new(&key, line, Expiry::Unstated, "");
+            return Row::new(&key, line, Expiry::Unstated, [""; 2]);
         }
         if let Some(other) = fields
             .keys()
@@ -360,9 +375,11 @@ impl Reader {
             &key,
             fields.get("value").ok_or("no field `value`")?.as_str(),
             expiry,
-            fields
-                .get("leased_until")
-                .map_or("", |at| at.as_str().trim_matches('"')),
+            ["leased_until", "kind"].map(|name| {
+                fields
+                    .get(name)
+                    .map_or("", |text| text.as_str().trim_matches('"'))
+            }),
         )
     }
 
@@ -394,7 +411,7 @@ impl Reader {
             return Err("the headings again: delete this line".to_owned());
         }
         let (mut key, mut whole, mut expiry, mut fields) = ("", None, Expiry::Unstated, Vec::new());
-        let mut leased_until = "";
+        let (mut leased_until, mut kind) = ("", "");
         for (column, cell) in self.columns.iter().zip(row) {
             let is_key = column.name == self.key.as_deref().unwrap_or("key");
             let is_number = !is_key && !column.is_text() && is_numeric(cell);
@@ -405,6 +422,7 @@ impl Reader {
             match (self.key.as_deref(), column.name.as_str()) {
                 (None, "expires_at") => expiry = Expiry::parse(cell)?,
                 (None, "leased_until") => leased_until = cell.as_str(),
+                (None, "kind") => kind = cell.as_str(),
                 _ if cell.trim().is_empty() => {}
                 (None, "key") => key = cells::unmarked(cell),
                 (None, "value") => whole = Some(exported()?),
@@ -422,8 +440,13 @@ impl Reader {
             }
         }
         match (whole, fields.is_empty()) {
-            (Some(json), true) => Row::new(key, &json, expiry, leased_until),
-            (None, false) => Row::new(key, &headings::object(&fields)?, expiry, leased_until),
+            (Some(json), true) => Row::new(key, &json, expiry, [leased_until, kind]),
+            (None, false) => Row::new(
+                key,
+                &headings::object(&fields)?,
+                expiry,
+                [leased_until, kind],
+            ),
             _ => Err("fill either `value` or the columns of its fields".to_owned()),
         }
     }

@@ -143,6 +143,7 @@ fn an_export_has_no_formulas_and_is_read_back_exactly() {
                     key: key.to_owned(),
                     value,
                     leased_until: expires_at.clone(),
+                    kind: None,
                     expires_at,
                 })
                 .expect("written");

@@ -23,6 +23,8 @@ pub(crate) struct Saved {
     pub(crate) expires_at: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) leased_until: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) kind: Option<String>,
 }
 
 impl Saved {
@@ -41,6 +43,7 @@ pub(crate) struct Writer<W> {
     columns: BTreeSet<String>,
     has_whole_values: bool,
     has_delays: bool,
+    has_kinds: bool,
 }
 
 fn write_row(out: &mut impl Write, cells: &[String]) -> io::Result<()> {
@@ -67,6 +70,7 @@ impl<W: Write> Writer<W> {
             columns: BTreeSet::new(),
             has_whole_values: false,
             has_delays: false,
+            has_kinds: false,
         })
     }
 
@@ -76,6 +80,7 @@ impl<W: Write> Writer<W> {
             return Ok(writeln!(self.out, "{line}")?);
         };
         self.has_delays |= entry.leased_until.is_some();
+        self.has_kinds |= entry.kind.is_some();
         let new: Option<Vec<String>> = entry.fields().map(|fields| {
             fields
                 .into_keys()
@@ -101,6 +106,7 @@ impl<W: Write> Writer<W> {
             row.extend(self.has_whole_values.then(|| "value".to_owned()));
             row.push("expires_at".to_owned());
             row.extend(self.has_delays.then(|| "leased_until".to_owned()));
+            row.extend(self.has_kinds.then(|| "kind".to_owned()));
             write_row(&mut self.out, &row)?;
             for line in BufReader::new(file).lines() {
                 let entry: Saved = serde_json::from_str(&line?)?;
@@ -123,6 +129,7 @@ impl<W: Write> Writer<W> {
                 if self.has_delays {
                     row.push(entry.leased_until.unwrap_or_default());
                 }
+                row.extend(self.has_kinds.then(|| entry.kind.unwrap_or_default()));
                 write_row(&mut self.out, &row)?;
             }
         }
