@@ -123,6 +123,11 @@ pub trait SqlApplication: Debug + Send + Sync {
         None
     }
 
+    /// Finds the goods that two sites have both sold.
+    fn sale_queries(&self) -> Option<SaleQueries> {
+        None
+    }
+
     /// All event types that [`Self::exportable`] returns.
     fn export_types(&self) -> &'static [&'static str] {
         &[]
@@ -141,4 +146,14 @@ pub trait SqlApplication: Debug + Send + Sync {
     fn report(&self, name: &str) -> Option<&'static Report> {
         self.reports().find(|report| report.name == name)
     }
+}
+
+/// An application's queries for goods that only one buyer may have, such as seats. Both select the good's entity
+/// and number, the sale's ID, and the good and the sale in words.
+#[derive(Clone, Copy, Debug)]
+pub struct SaleQueries {
+    /// The sales of partition `$1` after its log index `$2`.
+    pub after: &'static str,
+    /// The sales of the goods in the arrays `$1` and `$2`.
+    pub of_goods: &'static str,
 }

@@ -41,6 +41,7 @@ pub mod projections;
 pub mod pump;
 pub mod reports;
 pub mod schema;
+pub mod standby;
 mod unit_views;
 mod varint;
 pub mod verify;

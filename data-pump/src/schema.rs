@@ -21,8 +21,12 @@ use crate::database::{
 use crate::reports::{LOCK_VIEWS, RoleState, ensure_role, grant_views, install_views};
 pub use migrations::migrator;
 
-/// A migration may run for any length of time. Its wait for a lock is limited, because other sessions queue behind it.
-const MIGRATION_TIMEOUTS: &str = "SET statement_timeout = 0; SET lock_timeout = '60s'";
+/// A migration may run for any length of time, whatever its role's timeouts. Its waits are limited, because other sessions queue
+/// behind it.
+const MIGRATION_TIMEOUTS: &str = "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = '60s'; SET lock_timeout = '60s'";
+const CURRENT_TIMEOUTS: &str =
+    "SELECT string_agg(format('SET %s = %L', name, setting), '; ') FROM pg_settings
+     WHERE name IN ('statement_timeout', 'idle_in_transaction_session_timeout', 'lock_timeout')";
 /// Makes the server abort a running migration whose node has disconnected. Needs PostgreSQL 14, and has no effect before.
 const ABORT_ON_DISCONNECT: &str = "SELECT set_config(name, '10s', false) FROM pg_settings
      WHERE name = 'client_connection_check_interval'";
@@ -85,7 +89,12 @@ pub async fn migrate(
         return Err(SchemaError::TooOld { found });
     }
     if !has_all_migrations(application, connection).await? {
+        let own_timeouts: String = sqlx::query_scalar(CURRENT_TIMEOUTS)
+            .fetch_one(&mut *connection)
+            .await?;
+        execute(connection, MIGRATION_TIMEOUTS).await?;
         run_migrations(application, connection).await?;
+        execute(connection, &own_timeouts).await?;
     }
     let state = create_views(application, connection).await?;
     match &state {
@@ -146,12 +155,6 @@ async fn run_migrations(
     application: &dyn SqlApplication,
     connection: &mut PgConnection,
 ) -> Result<(), SchemaError> {
-    let (statement_timeout, lock_timeout): (String, String) = sqlx::query_as(
-        "SELECT current_setting('statement_timeout'), current_setting('lock_timeout')",
-    )
-    .fetch_one(&mut *connection)
-    .await?;
-    execute(connection, MIGRATION_TIMEOUTS).await?;
     if let Err(error) = execute(connection, ABORT_ON_DISCONNECT).await {
         tracing::debug!(%error, "the server will not abort a migration whose node disconnects");
     }
@@ -173,13 +176,6 @@ async fn run_migrations(
         other => SchemaError::Migration(other),
     })?;
     lock.release(connection).await?;
-    sqlx::query(
-        "SELECT set_config('statement_timeout', $1, false), set_config('lock_timeout', $2, false)",
-    )
-    .bind(statement_timeout)
-    .bind(lock_timeout)
-    .execute(connection)
-    .await?;
     Ok(())
 }
 

@@ -120,6 +120,26 @@ impl SqlApplication for Apps {
         Some((purchases::DELETE_EXPIRED, settings.retention_purchases_days))
     }
 
+    fn sale_queries(&self) -> Option<data_pump::standby::SaleQueries> {
+        macro_rules! tickets_where {
+            ($condition:literal) => {
+                concat!(
+                    "SELECT event_id, seat_index, t.ticket_id, format('%s of %s (%s)', s.label, e.name, event_id),
+                            format('ticket %s of buyer %s', t.ticket_id, t.buyer)
+                     FROM tickets t JOIN events e USING (event_id) LEFT JOIN seats s USING (event_id, seat_index) WHERE ",
+                    $condition,
+                    " ORDER BY 1, 2"
+                )
+            };
+        }
+        Some(data_pump::standby::SaleQueries {
+            after: tickets_where!("e.partition = $1 AND t.log_index > $2"),
+            of_goods: tickets_where!(
+                "(event_id, seat_index) IN (SELECT * FROM unnest($1::uuid[], $2::integer[]))"
+            ),
+        })
+    }
+
     fn export_types(&self) -> &'static [&'static str] {
         export::TYPES
     }

@@ -64,6 +64,8 @@ pub struct JobAttempt {
 pub enum Step {
     /// The job is finished, with this result.
     Done(Vec<u8>),
+    /// As `Done`, but in a busy partition the result waits up to 50 ms for the next log entry.
+    DonePiggybacked(Vec<u8>),
     /// As `Done`, for a result that no caller waits for. It joins the partition's next log entry. If the leader fails before
     /// then, the job runs again.
     DoneBatched(Vec<u8>),

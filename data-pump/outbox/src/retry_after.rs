@@ -1,6 +1,6 @@
 //! Parses the `Retry-After` header.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
 
@@ -15,7 +15,7 @@ pub fn retry_after(headers: &HeaderMap) -> Option<Duration> {
         Ok(seconds) => Duration::from_secs(seconds),
         Err(_) => {
             // The service's own clock, which may differ from ours.
-            let now = date(header::DATE).unwrap_or_else(SystemTime::now);
+            let now = date(header::DATE).unwrap_or_else(|| grid::time::now_utc().into());
             date(header::RETRY_AFTER)?.duration_since(now).ok()?
         }
     };

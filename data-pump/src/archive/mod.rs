@@ -29,6 +29,7 @@ pub(crate) mod left_out;
 pub(crate) mod log_archiver;
 mod reader;
 mod rebuild;
+pub(crate) mod safeguards;
 mod seal;
 pub(crate) mod snapshots;
 mod takeover;
@@ -50,6 +51,7 @@ pub use reader::{
     PartitionReadiness,
 };
 pub use rebuild::{Progress, RebuiltPartition, rebuild};
+pub use safeguards::{ArchivedSafeguards, Heartbeat};
 pub use seal::{ArchiveKey, KeyId, Seal, SealError};
 pub use takeover::RestoreRecord;
 pub use target::Target;

@@ -24,7 +24,10 @@ use super::seal::{ArchiveKey, KeyRing};
 use super::target::{Target, key_ring, keys_used};
 use crate::application::SqlApplication;
 use crate::columns::{index_of, log_index, partition_number};
-use crate::database::{connect_as, has_table, within};
+use crate::database::{connect_as, execute, has_table, within};
+
+/// A role's default timeouts do not fit work that grows with the data.
+const RESTORE_TIMEOUTS: &str = "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SET lock_timeout = '60s'";
 
 /// Maximum number of blocks per page. `PAGE_BYTES` ends a page of large blocks earlier.
 const PAGE_BLOCKS_MAX: i64 = 4_096;
@@ -232,6 +235,7 @@ impl ArchiveReader {
         keys: Vec<ArchiveKey>,
     ) -> Result<Self, ArchiveError> {
         let mut connection = connect_as(database_url, "spacegrid-archive").await?;
+        execute(&mut connection, RESTORE_TIMEOUTS).await?;
         if !has_table(&mut connection, "log_archive").await? {
             return Err(ArchiveError::NoArchive);
         }

@@ -112,6 +112,10 @@ impl Seal {
         Self { earlier, ..self }
     }
 
+    pub(crate) fn key_id(&self) -> KeyId {
+        self.key.id
+    }
+
     /// Whether `id` identifies the current encryption key. Previous keys do not count.
     pub(crate) fn has_key(&self, id: KeyId) -> bool {
         self.key.id == id

@@ -122,12 +122,6 @@ impl ArchiveReader {
             transaction.rollback().await?;
             return Err(ArchiveError::TwoGrids(record.from_grid, record.to_grid));
         }
-        // A role's default timeouts do not fit work that grows with the data.
-        sqlx::raw_sql(
-            "SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0",
-        )
-        .execute(&mut *transaction)
-        .await?;
         for (partition, index) in &record.indexes {
             let left_out = record.left_out.iter().find(|it| it.partition == *partition);
             let kept_index = left_out.map_or(*index, |it| it.kept_index);

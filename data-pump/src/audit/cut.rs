@@ -9,7 +9,6 @@ use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::key::{AuditKey, AuditPublicKey};
-use super::signing::now_ms;
 
 read_by_name! {
     /// A row of `audit_cut`. Each partition has at most one.
@@ -121,7 +120,7 @@ pub(crate) async fn cut_before(
             last_index,
             root_number: root.map_or(0, |(number, _)| number),
             dropped_before_ms,
-            signed_at_ms: now_ms(),
+            signed_at_ms: grid::time::now_ms().cast_signed(),
             public_key: None,
             signature: None,
         };

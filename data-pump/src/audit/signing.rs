@@ -6,8 +6,6 @@
 //!
 //! A *block* holds the hashes (*leaves*) of one transaction's changes. The *head* is the end of the blocks' hash chain.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -92,7 +90,7 @@ impl Signing<'_> {
                         root: tree.root(),
                         chain: reached.chain,
                         previous,
-                        signed_at_ms: now_ms(),
+                        signed_at_ms: grid::time::now_ms().cast_signed(),
                     };
                     previous = statement.hash();
                     statements.push(statement);
@@ -117,11 +115,4 @@ impl Signing<'_> {
         }
         Ok(signed)
     }
-}
-
-pub(super) fn now_ms() -> i64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.map_or(0, |since| {
-        i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
-    })
 }

@@ -29,8 +29,12 @@ const POOLER_ROUNDS: usize = 3;
 /// The first statements on every connection: they configure TCP keepalives and query whether the server is read-only. The server
 /// then detects a vanished client within a minute, whether the connection is idle or has unacknowledged data. Keepalives also
 /// stop firewalls from dropping an idle connection.
+///
+/// They also lift the two timeouts of a role that end a whole session, where the server has them (from PostgreSQL 14 and 17 on).
 const SESSION_SETUP: &str = "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 10; \
-     SET tcp_keepalives_count = 3; SET tcp_user_timeout = 60000; SHOW transaction_read_only";
+     SET tcp_keepalives_count = 3; SET tcp_user_timeout = 60000; \
+     SELECT current_setting('transaction_read_only'), count(set_config(name, '0', false)) FROM pg_settings \
+     WHERE name IN ('idle_session_timeout', 'transaction_timeout')";
 /// Returns a session identifier that is unique over time and across servers.
 const SESSION_ID_QUERY: &str =
     "SELECT pid || ' ' || backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()";
@@ -87,6 +91,23 @@ impl Address {
         Ok(self.open(name).await?.connection)
     }
 
+    pub(crate) fn server_count(&self) -> usize {
+        self.servers.len()
+    }
+
+    /// Connects to one of the servers, by its position in the address.
+    pub(crate) async fn connect_to(
+        &self,
+        server: usize,
+        name: &str,
+    ) -> Result<PgConnection, sqlx::Error> {
+        let servers = Self::parse(&url_file::current(&self.url))?.servers;
+        let server = servers
+            .get(server)
+            .ok_or_else(|| sqlx::Error::Configuration("it has fewer servers".into()))?;
+        Ok(open(server, name).await?.connection)
+    }
+
     /// Connects to a writable server, or fails.
     pub(crate) async fn connect_to_write(&self, name: &str) -> Result<PgConnection, sqlx::Error> {
         let opened = self.open(name).await?;
@@ -96,38 +117,21 @@ impl Address {
         }
     }
 
-    /// Reads the URL's file and the password file again, because the credentials may have been rotated.
-    fn with_current_credentials(&self) -> Self {
+    /// Whether both name the same hosts and database.
+    pub(super) fn has_target_of(&self, other: &Self) -> bool {
         let target = |server: &PgConnectOptions| {
-            (
-                host_of(server),
-                server
-                    .get_database()
-                    .unwrap_or(server.get_username())
-                    .to_owned(),
-            )
+            let database = server.get_database().unwrap_or(server.get_username());
+            (host_of(server), database.to_owned())
         };
-        match Self::parse(&url_file::current(&self.url)) {
-            Ok(new)
-                if new
-                    .servers
-                    .iter()
-                    .map(target)
-                    .eq(self.servers.iter().map(target)) =>
-            {
-                new
-            }
-            _ => {
-                tracing::error!(
-                    "the changed database URL is invalid or names another database: correct it, or restart the node"
-                );
-                self.clone()
-            }
-        }
+        self.servers
+            .iter()
+            .map(target)
+            .eq(other.servers.iter().map(target))
     }
 
     async fn open(&self, name: &str) -> Result<ProbedConnection, sqlx::Error> {
-        let servers = self.with_current_credentials().servers;
+        // This reads the URL's file and the password file again, because the credentials may have been rotated.
+        let servers = Self::parse(&url_file::current(&self.url))?.servers;
         let openings = servers.iter().map(|server| open(server, name));
         let mut openings: FuturesUnordered<_> = openings.collect();
         let mut standby = None;

@@ -52,7 +52,7 @@ pub use private::{HiddenSocket, PrivateServer};
 pub(crate) use queries::{connect_as, execute, has_table};
 pub(crate) use sqlstate::{ErrorAction, classify, sqlstate};
 pub(crate) use timeouts::{wait_for_outage, within};
-pub use url_file::follow_url_file;
+pub use url_file::{follow_url_file, try_reloaded_url};
 
 /// The environment variable that names a database when no option does.
 pub const DATABASE_URL_VARIABLE: &str = "DATABASE_URL";

@@ -139,3 +139,29 @@ async fn a_query_that_the_network_drops_times_out() {
     let error = answer.expect_err("no answer").to_string();
     assert!(error.contains("no answer within"), "{error}");
 }
+
+#[tokio::test]
+async fn a_session_has_none_of_its_roles_timeouts_that_would_end_it() {
+    let Some(database) = TestDatabase::start_multi_connection().await else {
+        return;
+    };
+    // The server has the first from version 14 on, and the second from 17 on.
+    let timeouts = "FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')";
+    let set_all = format!(
+        "DO $$ DECLARE timeout text; BEGIN FOR timeout IN SELECT name {timeouts} LOOP
+             EXECUTE format('ALTER DATABASE %I SET %I = 60000', current_database(), timeout);
+         END LOOP; END $$"
+    );
+    super::execute(&mut database.connect().await, &set_all)
+        .await
+        .expect("set");
+    let mut connection = connect(&database.database.url).await.expect("connected");
+    let settings = sqlx::query_as(AssertSqlSafe(format!(
+        "SELECT reset_val, setting {timeouts}"
+    )));
+    let settings: Vec<(String, String)> = settings.fetch_all(&mut connection).await.expect("read");
+    assert!(!settings.is_empty(), "this test needs PostgreSQL 14");
+    for (default, own) in settings {
+        assert_eq!((default.as_str(), own.as_str()), ("60000", "0"));
+    }
+}

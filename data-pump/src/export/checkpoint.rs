@@ -17,7 +17,6 @@ use super::cloud_event::EventId;
 use super::error::ExportError;
 use super::status::Gap;
 use super::stream::Stream;
-use crate::pump::wall_clock_ms;
 
 /// The ID of a message in the stream of events.
 pub(super) fn event_id(message: &StreamMessage) -> Result<EventId, ExportError> {
@@ -206,7 +205,7 @@ impl CheckpointStore {
         }
         if has_lost_events {
             let max_age_ms = connection.events.config.max_age_ns / 1_000_000;
-            checkpoint = checkpoint.refilling(wall_clock_ms(), max_age_ms);
+            checkpoint = checkpoint.refilling(grid::time::now_ms(), max_age_ms);
             metrics::counter!("pump_export_refills_total", "partition" => partition.to_string())
                 .increment(1);
             tracing::error!(

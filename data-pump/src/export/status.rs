@@ -9,7 +9,6 @@ use processing_unit::Platform;
 use serde::{Deserialize, Serialize};
 
 use super::checkpoint::Checkpoint;
-use crate::pump::wall_clock_ms;
 
 /// What a partition's exporter is doing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,7 +85,7 @@ impl Progress {
             job,
             state: None,
             checkpoint: None,
-            complete_at_ms: wall_clock_ms(),
+            complete_at_ms: grid::time::now_ms(),
             is_pipelined: None,
             last_error: None,
         }
@@ -109,7 +108,7 @@ impl Progress {
             behind_entries,
             behind_ms: match (state, behind_entries) {
                 (ExportState::Running, Some(0)) => 0,
-                _ => wall_clock_ms().saturating_sub(self.complete_at_ms),
+                _ => grid::time::now_ms().saturating_sub(self.complete_at_ms),
             },
             last_gap: self.checkpoint.and_then(|checkpoint| checkpoint.last_gap),
             stream_lost_at_ms: self
@@ -128,7 +127,7 @@ impl Progress {
         self.job.set_backlog(entries.unwrap_or(0));
         let behind_ms = status.map_or(0, |status| status.behind_ms);
         if behind_ms == 0 {
-            self.complete_at_ms = wall_clock_ms();
+            self.complete_at_ms = grid::time::now_ms();
         }
         metrics::gauge!("pump_export_lag_seconds", "partition" => self.partition.to_string())
             .set(behind_ms as f64 / 1_000.0);

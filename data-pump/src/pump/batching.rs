@@ -59,7 +59,7 @@ impl Batching {
     }
 
     /// Records a complete batch. Phases follow the wall clock, which the nodes share.
-    pub(super) fn close(&mut self, changes: usize, now: Instant, wall_clock_ms: u64) {
+    pub(super) fn close(&mut self, changes: usize, now: Instant, now_ms: u64) {
         let elapsed = now.duration_since(self.closed_at);
         // Idle time before a burst must not count.
         let by_time = elapsed.min(self.interval.max(SHORT_WAIT_MAX));
@@ -70,7 +70,7 @@ impl Batching {
         };
         (self.closed_at, self.next_at) = (now, now);
         if self.busy_for >= BUSY_AFTER {
-            let until_phase_ms = self.period_ms - (wall_clock_ms + self.phase_ms) % self.period_ms;
+            let until_phase_ms = self.period_ms - (now_ms + self.phase_ms) % self.period_ms;
             // Waiting at least 3/4 of a period avoids a small batch. Reaching the phase may then take several periods.
             self.next_at += Duration::from_millis(until_phase_ms.max(self.period_ms * 3 / 4));
         }

@@ -43,28 +43,53 @@ pub(super) async fn admit_session(
     if !row.try_get::<bool, _>(0)? {
         return Ok(());
     }
+    let refused = |error: WriteError| Err(sqlx::Error::Configuration(Box::new(error)));
+    if let Some(replacement) = replacement(connection, grid_id).await? {
+        return refused(WriteError::Replaced(replacement.successor));
+    }
     let owners = sqlx::raw_sql("SELECT DISTINCT grid_id FROM pump_checkpoint")
         .fetch_all(&mut *connection)
         .await?;
     for row in owners {
-        let found: Uuid = row.try_get(0)?;
-        if found != grid_id {
-            let takeovers =
-                format!("SELECT 1 FROM grid_restores WHERE continued AND from_grid = '{grid_id}'");
-            let takeovers = sqlx::raw_sql(sqlx::AssertSqlSafe(takeovers))
-                .fetch_all(&mut *connection)
-                .await?;
-            let foreign = match takeovers.is_empty() {
-                true => WriteError::ForeignGrid {
-                    found,
-                    expected: grid_id,
-                },
-                false => WriteError::Replaced(found),
-            };
-            return Err(sqlx::Error::Configuration(Box::new(foreign)));
+        let (found, expected): (Uuid, _) = (row.try_get(0)?, grid_id);
+        if found != expected {
+            return refused(WriteError::ForeignGrid { found, expected });
         }
     }
     Ok(())
+}
+
+/// A database's record that a grid must not run.
+pub(super) struct Replacement {
+    /// The database's owner; `None` between a handover and the promotion.
+    pub(super) successor: Option<Uuid>,
+}
+
+/// Prepares no statement, like [`admit_session`].
+pub(super) async fn replacement(
+    connection: &mut PgConnection,
+    grid_id: Uuid,
+) -> Result<Option<Replacement>, sqlx::Error> {
+    let tables = "SELECT to_regclass('grid_restores') IS NOT NULL, to_regclass('grid_safeguards') IS NOT NULL";
+    let tables = sqlx::raw_sql(tables).fetch_one(&mut *connection).await?;
+    if !tables.try_get::<bool, _>(0)? {
+        return Ok(None);
+    }
+    let mut query = format!(
+        "SELECT (SELECT grid_id FROM pump_checkpoint WHERE grid_id <> '{grid_id}' LIMIT 1)
+         WHERE (EXISTS (SELECT FROM grid_restores WHERE continued AND from_grid = '{grid_id}')
+                AND EXISTS (SELECT FROM pump_checkpoint WHERE grid_id <> '{grid_id}'))"
+    );
+    if tables.try_get(1)? {
+        query += &format!(
+            " OR EXISTS (SELECT FROM grid_safeguards WHERE is_handed_over AND grid_id = '{grid_id}')"
+        );
+    }
+    let rows = sqlx::raw_sql(sqlx::AssertSqlSafe(query))
+        .fetch_all(connection)
+        .await?;
+    let successor = rows.first().map(|row| row.try_get(0)).transpose()?;
+    Ok(successor.map(|successor| Replacement { successor }))
 }
 
 /// The client addresses of a grid's pumps that are connected. Even an idle or paused pump keeps a session. Older builds name no grid,

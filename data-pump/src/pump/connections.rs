@@ -97,6 +97,10 @@ impl Connections {
         self.grid_id.get_or_init(|| grid_id);
     }
 
+    pub(super) fn address(&self) -> &Address {
+        &self.address
+    }
+
     pub(super) fn is_single(&self) -> bool {
         self.is_single
     }

@@ -40,12 +40,12 @@ pub enum WriteError {
         /// The ID of this grid.
         expected: Uuid,
     },
-    /// A restore has transferred this grid's database to the grid with this ID. An operator must stop one of the two.
+    /// A restore has transferred this grid's database to the grid with this ID, or a handover has prepared that.
     #[error(
-        "a restore has replaced this grid, and the database belongs to grid {0}. This grid sends no more payments, emails \
-         or webhooks: stop it. To keep it instead, stop the other grid, and restart this one with another database"
+        "a restore has replaced this grid, and the database belongs to {}. This grid is retired: stop it",
+        .0.map_or("its successor".to_owned(), |id| format!("grid {id}"))
     )]
-    Replaced(Uuid),
+    Replaced(Option<Uuid>),
     /// Tables, columns or privileges differ from the pump's schema, so every change would be rejected. Nothing is dead-lettered.
     /// The pump resumes automatically once the schema is fixed.
     #[error(

@@ -18,6 +18,7 @@ mod dead_letter_tracker;
 mod dead_letters;
 mod error;
 mod error_kind;
+mod heartbeat;
 mod jobs;
 mod months;
 mod pacing;
@@ -32,6 +33,7 @@ mod shared;
 mod signing;
 mod snapshot_archiver;
 mod status;
+mod takeover_watch;
 mod tasks;
 pub(crate) mod thread;
 mod trail;
@@ -72,8 +74,9 @@ use partition_writer::PartitionWriter;
 pub use service_stats::hours::RequestStats;
 pub use service_stats::uploads::StatsReporter;
 pub use service_stats::{DatabaseRoute, Uploader, spool_files};
-pub use shared::{PumpContext, wall_clock_ms};
+pub use shared::PumpContext;
 pub use status::{FenceOutcomes, WriterState, WriterStatus};
+pub use takeover_watch::check_for_takeover;
 pub use tasks::{ApplicationTasks, StartTasks};
 use thread::{PumpThread, writer_threads};
 #[cfg(test)]
@@ -207,6 +210,10 @@ impl Pump {
             }),
             jobs.run(&snapshot_archiver::JOB, |job| {
                 snapshot_archiver::run(context(), job)
+            }),
+            jobs.run(&heartbeat::JOB, |job| heartbeat::run(context(), job)),
+            jobs.run(&takeover_watch::JOB, |job| {
+                takeover_watch::run(context(), job)
             }),
             jobs.run(&clock::JOB, |job| clock::report_time(context(), job)),
         ]);
@@ -343,7 +350,7 @@ impl Drained {
 
 impl Statuses {
     fn read(&self) -> Vec<WriterStatus> {
-        let now_ms = wall_clock_ms();
+        let now_ms = grid::time::now_ms();
         let mut statuses = Vec::with_capacity(self.writers.len());
         for (writer, unread_since_ms) in self.writers.iter().zip(&*self.unread_since_ms) {
             let mut status = writer.borrow().clone();

@@ -21,9 +21,10 @@ const RUN_INTERVAL: Duration = Duration::from_secs(3_600);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout for one run. Finding the end of a month scans its whole table.
 const RUN_TIMEOUT: Duration = Duration::from_secs(600);
-/// Deletes request statistics older than `$1` days.
+const DAY_S: i64 = 86_400;
+/// Deletes request statistics from before `$1`, in seconds since the Unix epoch.
 pub(super) const DELETE_REQUEST_STATS: &str =
-    "DELETE FROM served_requests WHERE hour < now() - $1 * interval '1 day'";
+    "DELETE FROM served_requests WHERE hour < to_timestamp($1::bigint)";
 
 pub(super) static JOB: JobSpec = JobSpec::new(
     "sql_retention",
@@ -39,6 +40,8 @@ pub(super) static JOB: JobSpec = JobSpec::new(
 pub(super) async fn run(shared: Arc<PumpContext>, job: Job) {
     let task = async {
         loop {
+            // Each run deletes by the grid's time.
+            grid::time::agreed().await;
             let mut pause = RETRY_INTERVAL;
             match run_once(&shared, &job).await {
                 Ok(true) => {
@@ -61,9 +64,9 @@ pub(super) async fn delete_old(
     retention_days: u32,
 ) -> Result<(), sqlx::Error> {
     if retention_days > 0 {
-        let days = i64::from(retention_days);
+        let before_s = grid::time::now_s().cast_signed() - i64::from(retention_days) * DAY_S;
         sqlx::query(statement)
-            .bind(days)
+            .bind(before_s)
             .execute(connection)
             .await?;
     }

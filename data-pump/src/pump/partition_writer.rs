@@ -35,7 +35,7 @@ use super::pause::wait_while_paused;
 use super::pending::Pending;
 use super::position_report::PositionReporter;
 use super::reader::{Reader, read_while};
-use super::shared::{PumpContext, acquire, end_lease, wall_clock_ms};
+use super::shared::{PumpContext, acquire, end_lease};
 use super::signing::RootSchedule;
 use super::status::WriterStatus;
 use super::transaction::WritePosition;
@@ -156,11 +156,8 @@ impl PartitionWriter {
                 // The next session finds the pause in the checkpoint row.
                 Err(WriterFailure::Write(WriteError::Paused { .. })) => continue,
                 Err(error) => {
-                    if let Some(cause @ WriteError::Replaced(_)) = error.session_refusal()
-                        && !self.shared.client.jobs().is_fenced()
-                    {
-                        self.shared.client.jobs().fence();
-                        tracing::error!(%cause, "this grid is fenced");
+                    if let Some(WriteError::Replaced(successor)) = error.session_refusal() {
+                        self.shared.client.retire(*successor);
                     }
                     self.set_error_status(
                         &error.to_string(),
@@ -278,7 +275,7 @@ impl PartitionWriter {
             if pending.changes > 0 {
                 self.gather(&batching, &mut pending, &mut reader, stop)
                     .await?;
-                batching.close(pending.changes, Instant::now(), wall_clock_ms());
+                batching.close(pending.changes, Instant::now(), grid::time::now_ms());
             } else if checkpoint_at.elapsed() < IDLE_CHECKPOINT_INTERVAL {
                 continue;
             }
@@ -588,5 +585,5 @@ async fn rest(
 
 /// How long ago a log entry was stamped.
 fn age(at_ms: u64) -> Duration {
-    Duration::from_millis(wall_clock_ms().saturating_sub(at_ms))
+    Duration::from_millis(grid::time::now_ms().saturating_sub(at_ms))
 }

@@ -3,10 +3,10 @@
 //! Only entries with changes trigger a report. A report joins the next entry or gets one of its own, so reporting every entry
 //! would never end. A report is also sent twice a day, so that an idle partition can truncate its log too.
 
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use grid::GridClient;
-use grid_core::PartitionId;
+use grid_core::{PartitionId, Timestamp};
 use processing_unit::Platform;
 
 /// The minimum interval between reports.
@@ -27,8 +27,8 @@ pub(super) struct PositionReporter {
     reported_index: u64,
     sent_index: u64,
     sent_at: Option<Instant>,
-    /// The start of the current period without reports. It uses the wall clock, as log retention does.
-    quiet_since: Option<SystemTime>,
+    /// The start of the current period without reports. It uses the grid's time, as log retention does.
+    quiet_since: Option<Timestamp>,
     is_closed: bool,
 }
 
@@ -40,12 +40,9 @@ impl PositionReporter {
 
     /// Makes entries without changes reportable if no report was sent for `QUIET_INTERVAL`.
     pub(super) fn include_idle_entries(&mut self, written_index: u64) {
-        let now = SystemTime::now();
+        let now = grid::time::now();
         let quiet_since = *self.quiet_since.get_or_insert(now);
-        let is_due = now
-            .duration_since(quiet_since)
-            .is_ok_and(|passed| passed >= QUIET_INTERVAL);
-        if is_due {
+        if Duration::from_millis(now.millis_since(quiet_since)) >= QUIET_INTERVAL {
             self.reportable_index = self.reportable_index.max(written_index);
         }
     }
@@ -61,7 +58,7 @@ impl PositionReporter {
             return;
         }
         (self.sent_at, self.sent_index) = (Some(Instant::now()), self.reportable_index);
-        self.quiet_since = Some(SystemTime::now());
+        self.quiet_since = Some(grid::time::now());
         if let Err(error) = client.queue_pumped(partition, self.sent_index) {
             tracing::debug!(partition = partition.0, %error, "cannot report the database's position to the grid");
         }

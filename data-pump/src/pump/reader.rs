@@ -15,7 +15,7 @@ use processing_unit::Platform;
 use tokio::time::Instant;
 
 use super::pending::Pending;
-use super::shared::{PumpContext, wall_clock_ms};
+use super::shared::PumpContext;
 
 /// The longest pause between reads. The feed buffers changes for much longer, so a pause causes no replay of the log.
 const PAUSE_MS_MAX: u64 = 50;
@@ -48,7 +48,7 @@ impl Reader {
         let applied_index = self.client.applied_index(feed.cursor().partition);
         let is_caught_up = matches!(&slice, Ok(slice) if Some(slice.upto_index) == applied_index);
         // The pauses of all readers end together, and so share a wake-up.
-        let pause = Duration::from_millis(self.pause_ms - wall_clock_ms() % self.pause_ms);
+        let pause = Duration::from_millis(self.pause_ms - grid::time::now_ms() % self.pause_ms);
         let not_before = is_caught_up.then(|| Instant::now() + pause);
         self.read = Box::pin(read(self.space, feed, not_before));
         slice

@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use futures_util::future::BoxFuture;
 use grid::GridClient;
@@ -173,10 +172,4 @@ pub(super) async fn end_lease<T>(
         Err(_) => Err(WriterFailure::TimedOut),
     };
     lease.finish(outcome).await
-}
-
-/// Milliseconds since the Unix epoch.
-pub fn wall_clock_ms() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
 }

@@ -19,7 +19,7 @@ use grid_core::{PartitionId, Timestamp};
 use super::connections::WRITE_WAIT;
 use super::error::WriteError;
 use super::jobs::{DATABASE_FINDINGS, MAINTENANCE_GRACE, MAINTENANCE_TIMEOUT};
-use super::shared::{PumpContext, acquire, wall_clock_ms};
+use super::shared::{PumpContext, acquire};
 use crate::archive::chunks::next_chunk;
 use crate::archive::snapshots::{self, Owner, SnapshotPolicy, chunk_position};
 use crate::archive::{Target, keys_used};
@@ -136,11 +136,11 @@ async fn maintain(
     should_prune: bool,
     key_checked_terms: &mut BTreeMap<PartitionId, i64>,
 ) -> Result<(), MaintenanceError> {
-    let Some(owner) = owner(shared, partition) else {
+    let Some((owner, now)) = owner(shared, partition).zip(grid::time::if_agreed()) else {
         return Ok(());
     };
     let keep_ms = shared.settings.archive_keep_hours.saturating_mul(3_600_000);
-    let now_ms = wall_clock_ms();
+    let now_ms = now.as_millis();
     let policy = SnapshotPolicy {
         entry_bytes_max: shared.settings.archive_state_every_bytes,
         blocks_max: BLOCKS_MAX,

@@ -25,6 +25,7 @@ const PLATFORM: &[SqlFile] = sql_files!["migrations":
     "0035_units",
     "0039_destructive_acts",
     "0040_space_history",
+    "0041_safeguards",
 ];
 
 pub fn migrator(application: &dyn SqlApplication) -> Migrator {

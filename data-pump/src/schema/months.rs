@@ -60,11 +60,12 @@ async fn make_months(connection: &mut PgConnection) -> Result<u64, sqlx::Error> 
     let missing: Vec<String> = sqlx::query_scalar(
         "SELECT to_char(month, 'YYYY-MM-DD')
          FROM generate_series(0, $1) AS ahead,
-              date_trunc('month', now() AT TIME ZONE 'UTC' + ahead * interval '1 month') AS month
+              date_trunc('month', to_timestamp($3::bigint) AT TIME ZONE 'UTC' + ahead * interval '1 month') AS month
          WHERE to_regclass('changes_' || to_char(month, 'YYYY_MM')) IS NULL AND pg_try_advisory_xact_lock($2)",
     )
     .bind(MONTHS_AHEAD)
     .bind(MONTHS_LOCK)
+    .bind(grid::time::now_s().cast_signed())
     .fetch_all(&mut *transaction)
     .await?;
     if !missing.is_empty() {
@@ -98,11 +99,11 @@ pub async fn maintain_months(
     sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
     let old: Vec<(String, i64)> = sqlx::query_as(
         "SELECT name, (extract(epoch FROM upto) * 1000)::bigint FROM changes_months()
-         WHERE pg_try_advisory_xact_lock($1) AND upto <= now() - $2 * interval '1 millisecond'
+         WHERE pg_try_advisory_xact_lock($1) AND upto <= to_timestamp($2::bigint / 1000.0)
          ORDER BY upto",
     )
     .bind(MONTHS_LOCK)
-    .bind(i64::from(retention_days) * DAY_MS)
+    .bind(grid::time::now_ms().cast_signed() - i64::from(retention_days) * DAY_MS)
     .fetch_all(&mut *transaction)
     .await?;
     let Some((_, dropped_before_ms)) = old.last() else {

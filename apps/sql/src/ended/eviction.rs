@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use app_rules::archive::ended::{self, Kind};
 use app_rules::{LEVEL_ARCHIVING, Moment};
-use data_pump::pump::wall_clock_ms;
 use futures_util::future::join_all;
 use grid::jobs::Job;
 use grid_core::{Cursor, PartitionId, Timestamp};
@@ -155,7 +154,7 @@ fn reason_not_to_write(shared: &Shared, row: &PackRow, age: Duration) -> Option<
     if shared.client.feature_level() < row.kind.since() {
         return Some("the upgrade has not ended: see `grid upgrade`");
     }
-    let is_soon = |at: Timestamp| at.as_millis() < wall_clock_ms() + EXPIRY_MARGIN_MS;
+    let is_soon = |at: Timestamp| at.as_millis() < grid::time::now_ms() + EXPIRY_MARGIN_MS;
     (!age.is_zero() && row.expires_at.is_some_and(is_soon))
         .then_some("it has personal data that is about to expire")
 }
@@ -211,7 +210,7 @@ async fn scan(shared: &Arc<Shared>, age_ms: u64, job: &Job) -> Result<bool, Pack
     }
     // Exporting packs is wasted work while the database cannot store them.
     tables::instance(shared).await?;
-    let by = Timestamp::from_millis(wall_clock_ms().saturating_sub(age_ms));
+    let by = grid::time::agreed().await - age_ms;
     for partition in led {
         for kind in Kind::ALL
             .into_iter()

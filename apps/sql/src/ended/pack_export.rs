@@ -4,9 +4,8 @@ use std::time::Instant;
 
 use app_rules::archive::ended::{self, Rejection};
 use app_rules::{Answer, LEVEL_BUDGETS, Moment, Named, Query, domains};
-use data_pump::pump::wall_clock_ms;
 use grid::Read;
-use grid_core::{Cursor, PartitionId, Timestamp};
+use grid_core::{Cursor, PartitionId};
 use uuid::Uuid;
 
 use super::commands::{GRID_WAIT, execute_command};
@@ -39,7 +38,7 @@ pub(super) async fn pack_of(
     partition: PartitionId,
     entity: Uuid,
 ) -> Result<(ended::Answer, Cursor), PackError> {
-    let now = Moment(Timestamp::from_millis(wall_clock_ms()));
+    let now = Moment(grid::time::now());
     if shared.client.feature_level() < LEVEL_BUDGETS {
         return query_grid(shared, partition, ended::Query::Pack { entity, now }).await;
     }

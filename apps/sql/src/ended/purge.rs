@@ -33,19 +33,19 @@ const MARK_OLD_EVENTS: &str = "WITH replaced AS MATERIALIZED (
      UPDATE packs p SET deletable_from = 'epoch' FROM replaced r
      WHERE p.entity = r.entity AND p.digest = r.digest
            AND EXISTS (SELECT FROM orders o WHERE o.event_id = r.entity AND o.invoice IS NOT NULL)";
-/// Sets `unused_since` of unused packs, and clears it for packs in use.
-const MARK: &str = "UPDATE packs p SET unused_since = CASE WHEN unused_since IS NULL THEN now() END
-     WHERE deletable_from <= now()
+/// Sets `unused_since` of unused packs, and clears it for packs in use. `$1` is the grid's time in seconds, also in the next two.
+const MARK: &str = "UPDATE packs p SET unused_since = CASE WHEN unused_since IS NULL THEN to_timestamp($1) END
+     WHERE deletable_from <= to_timestamp($1)
            AND (unused_since IS NOT NULL) = EXISTS (SELECT FROM archived a WHERE a.entity = p.entity AND a.digest = p.digest)";
 const CANDIDATES: &str = "SELECT DISTINCT entity FROM packs
-     WHERE deletable_from <= now() AND extract(epoch FROM now() - unused_since) > $1 * 3600 LIMIT $2";
+     WHERE deletable_from <= to_timestamp($1) AND unused_since < to_timestamp($1 - $2 * 3600) LIMIT $3";
 /// An eviction clears `unused_since` before it uses a pack again, so it cannot race with this statement.
 const DELETE: &str = "WITH deleted AS (
          DELETE FROM packs p
-         WHERE entity = $2 AND extract(epoch FROM now() - unused_since) > $1 * 3600
-               AND digest IS DISTINCT FROM $3
+         WHERE entity = $3 AND unused_since < to_timestamp($1 - $2 * 3600)
+               AND digest IS DISTINCT FROM $4
          RETURNING digest)
-     DELETE FROM pack_holdings WHERE kind IN ('sale', 'requests') AND entity = $2 AND digest IN (SELECT digest FROM deleted)";
+     DELETE FROM pack_holdings WHERE kind IN ('sale', 'requests') AND entity = $3 AND digest IN (SELECT digest FROM deleted)";
 
 /// Purges every hour until the pump stops. Every node does so, and the statements are idempotent.
 pub(super) async fn purge_replaced_packs(shared: Arc<Shared>, job: Job) {
@@ -66,11 +66,13 @@ pub(super) async fn purge_replaced_packs(shared: Arc<Shared>, job: Job) {
 }
 
 async fn purge(shared: &Arc<Shared>, unused_hours: f64) -> Result<(), PackError> {
+    let now_s = grid::time::agreed().await.as_millis() as f64 / 1_000.0;
     let candidates = with_connection(shared, async |connection| {
-        for mark in [MARK_OLD_EVENTS, MARK] {
-            sqlx::query(mark).execute(&mut *connection).await?;
+        for mark in [sqlx::query(MARK_OLD_EVENTS), sqlx::query(MARK).bind(now_s)] {
+            mark.execute(&mut *connection).await?;
         }
         let query = sqlx::query_scalar::<_, Uuid>(CANDIDATES)
+            .bind(now_s)
             .bind(unused_hours)
             .bind(i64::from(ROWS_MAX));
         query.fetch_all(connection).await
@@ -86,6 +88,7 @@ async fn purge(shared: &Arc<Shared>, unused_hours: f64) -> Result<(), PackError>
         // This also shows that the database belongs to this grid.
         if wait_for_database(shared, vec![at]).await? {
             let delete = sqlx::query(DELETE)
+                .bind(now_s)
                 .bind(unused_hours)
                 .bind(entity)
                 .bind(in_use.map(|digest| digest.0.to_vec()));

@@ -10,7 +10,6 @@ use app_rules::archive::pump_api::{
 };
 use app_rules::auctions::saleroom::{self, FindLots, FoundLots, QueryKind, Search, SearchCursor};
 use app_rules::{Answer, ArchivedEntity, Named, Query, Unit, UserId, domains};
-use data_pump::pump::wall_clock_ms;
 use grid_core::{Space as _, Timestamp};
 
 use super::encryption::{self, Part};
@@ -119,7 +118,7 @@ impl Reader {
         let command = Unit::wire_codec().decode_command(command);
         let command = command.map_err(|_| PackError::Other("a command is of a newer build"))?;
         let cached = self.take(pack).await?;
-        let (level, now) = (self.shared.client.feature_level(), wall_clock_ms());
+        let (level, now) = (self.shared.client.feature_level(), grid::time::now_ms());
         match cached
             .unpacked
             .check_rejected(command, level, Timestamp::from_millis(now))

@@ -7,9 +7,7 @@ use std::time::Duration;
 use app_rules::Unit;
 use app_rules::archive::ended::{ArchiveRef, Command, Digest, Done, PIECE_BYTES_MAX, Query};
 use app_rules::archive::pump_api::ArchiveEntry;
-use data_pump::pump::wall_clock_ms;
 use grid::jobs::Job;
-use grid_core::Timestamp;
 
 use super::commands::execute_command;
 use super::copies::request_repair;
@@ -121,7 +119,7 @@ pub(super) async fn reload_requested(shared: Arc<Shared>, job: Job) {
 }
 
 fn packs_to_reload(shared: &Shared) -> Vec<ArchiveRef> {
-    let now = Timestamp::from_millis(wall_clock_ms());
+    let now = grid::time::now();
     let of_unit = |unit: &Unit| {
         let ended = &unit.domains().ended;
         ended

@@ -65,7 +65,9 @@ impl QueueHealth {
 
 pub(super) fn report(job: &Job, step: &Step) {
     match step {
-        Step::Done(_) | Step::DoneBatched(_) | Step::Again(_) => job.succeeded(),
+        Step::Done(_) | Step::DonePiggybacked(_) | Step::DoneBatched(_) | Step::Again(_) => {
+            job.succeeded()
+        }
         Step::Unreachable(_, error) | Step::Rejected(error) | Step::RetryAfter(_, error) => {
             job.failed(error)
         }

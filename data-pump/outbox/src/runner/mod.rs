@@ -20,9 +20,9 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use grid::jobs::{Job, JobSpec};
 use grid::{GridClient, OpenJobs};
+use grid_core::PartitionId;
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::restore::is_staging_id;
-use grid_core::{PartitionId, Timestamp};
 use processing_unit::jobs::{decode_result, encode_result};
 use processing_unit::messages::{Task, decode_task};
 use processing_unit::units::requests::{ServiceResult, service_receiver};
@@ -161,7 +161,8 @@ async fn run(
         scan(&client, &outbox, &mut queues, &mut last_queued).await;
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
         queues.start_due(|queue, job_id, job_state| {
-            let job = client.job(job_id.0, job_id.1)?;
+            let job = client.job(job_id.0, job_id.1);
+            let job = job.filter(|_| client.retirement().is_serving())?;
             let (client, outbox) = (client.clone(), Arc::clone(&outbox));
             let reporter = queue_health.job_of(queue);
             Some(async move {
@@ -210,7 +211,7 @@ async fn scan(
         // `grid` is the grid that owns the partition's jobs. Another ID means a restore that is not yet released.
         match grid {
             _ if is_staging_id(client.grid_id()) => {}
-            _ if client.jobs().is_fenced() => continue,
+            _ if !client.retirement().is_serving() => continue,
             Some(grid) if grid != client.grid_id() => continue,
             Some(_) => {}
             None if page.is_empty() || client.jobs().is_held() => continue,
@@ -276,12 +277,11 @@ async fn attempt(
     job_state: JobState,
     reporter: Option<Job>,
 ) -> Option<NextAttempt> {
-    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
     let job_attempt = JobAttempt {
         entity: job.entity,
         key: job.key,
         failures: job_state.failures,
-        now: Timestamp::from_millis(now_ms),
+        now: grid::time::agreed().await,
     };
     let running = RunningJob {
         client,
@@ -313,6 +313,7 @@ async fn attempt(
         _ => None,
     };
     let job_state = count_rejection(job_state, &step);
+    let is_piggybacked = matches!(step, Step::DonePiggybacked(_));
     let is_batched = matches!(step, Step::DoneBatched(_));
     let next_attempt = |job_state, pause, error| {
         Some(NextAttempt {
@@ -330,7 +331,9 @@ async fn attempt(
         )
     };
     let update = match step {
-        Step::Done(result) | Step::DoneBatched(result) => JobUpdate::Done { number, result },
+        Step::Done(result) | Step::DonePiggybacked(result) | Step::DoneBatched(result) => {
+            JobUpdate::Done { number, result }
+        }
         Step::Again(pause) => return next_attempt(JobState::default(), pause, ErrorUpdate::Clear),
         Step::Postponed(pause, why) => {
             return next_attempt(JobState::default(), pause, ErrorUpdate::Set(why));
@@ -351,7 +354,13 @@ async fn attempt(
     if is_batched && client.queue_job_update(partition, update.clone()).is_ok() {
         return next_attempt(JobState::default(), RECHECK_AFTER, ErrorUpdate::Clear);
     }
-    let is_committed = commit_update(client, partition, update).await;
+    let is_committed = if is_piggybacked {
+        let deadline = Instant::now() + COMMIT_TIMEOUT;
+        let committing = client.update_job_piggybacked(partition, update, deadline);
+        committing.await.is_ok()
+    } else {
+        commit_update(client, partition, update).await
+    };
     if let Some((request, ServiceResult::Answered(answer))) = service_result {
         let late = late_answers::commit_if_missed(client, outbox.kind, partition, request, answer);
         Box::pin(late).await;

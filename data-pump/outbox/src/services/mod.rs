@@ -79,7 +79,7 @@ impl ServiceCaller {
             tls,
             sections: Vec::new(),
             reached: Arc::default(),
-            started_ms: u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default(),
+            started_ms: grid::time::now_ms(),
         }
     }
 

@@ -32,7 +32,7 @@ use super::claim::check_owner;
 use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
 use super::jobs::{DATABASE_FINDINGS, DATABASE_REMEDY};
-use super::shared::{PumpContext, end_lease, wall_clock_ms};
+use super::shared::{PumpContext, end_lease};
 use hours::{HourlyStats, RequestStats};
 use uploads::{STANDALONE_BIT, spool_hours, upload_hours, write_spooled_hours};
 
@@ -147,14 +147,17 @@ async fn record(
         DatabaseRoute::Pump(shared) => shared.client.node_id(),
         DatabaseRoute::Nodes(client) => client.sender_id() | STANDALONE_BIT,
     };
-    let started_ms = wall_clock_ms();
+    let started_ms = grid::time::now_ms();
     let gateway = Gateway { node, started_ms };
     let mut hours = HourlyStats::new(started_ms);
     let recording = async {
         let mut minute = started_ms / PERIOD_MS;
         loop {
-            tokio::time::sleep(Duration::from_millis(RETRY_MS - wall_clock_ms() % RETRY_MS)).await;
-            let now_ms = wall_clock_ms();
+            tokio::time::sleep(Duration::from_millis(
+                RETRY_MS - grid::time::now_ms() % RETRY_MS,
+            ))
+            .await;
+            let now_ms = grid::time::now_ms();
             if minute != now_ms / PERIOD_MS {
                 minute = now_ms / PERIOD_MS;
                 count_dropped(hours.read(now_ms, read()), route.has_database(job));
@@ -192,7 +195,10 @@ async fn record(
         _ = stop.wait_for(|stop| *stop) => {}
         () = recording => {}
     }
-    count_dropped(hours.read(wall_clock_ms(), read()), route.has_database(job));
+    count_dropped(
+        hours.read(grid::time::now_ms(), read()),
+        route.has_database(job),
+    );
     // After a failure the hours are still unwritten.
     let _ = tokio::time::timeout(
         STOP_WAIT,

@@ -24,7 +24,7 @@ use super::hours::{HOUR_MS, HOURS_MAX, RequestStats};
 use super::{DatabaseRoute, Gateway, Uploader, record_request_stats, spool_files, write_rows};
 use crate::pump::connections::WRITE_WAIT;
 use crate::pump::error::WriterFailure;
-use crate::pump::shared::{PumpContext, wall_clock_ms};
+use crate::pump::shared::PumpContext;
 use crate::pump::tasks::ApplicationTasks;
 
 /// The timeout for one node to write one hour's statistics.
@@ -146,7 +146,7 @@ pub(super) async fn write_spooled_hours(
 ) -> Result<(), String> {
     let with_path = |error: io::Error| format!("{}: {error}", path.display());
     let content = tokio::fs::read(path).await.map_err(with_path)?;
-    let now_ms = wall_clock_ms();
+    let now_ms = grid::time::now_ms();
     let hours: Vec<_> = String::from_utf8_lossy(&content)
         .lines()
         .map(|line| parse_spooled(line, now_ms))
@@ -183,7 +183,7 @@ pub(in crate::pump) async fn store_uploads(
             };
             let Some(upload) = unclaimed else { continue };
             let hour = serde_json::from_slice::<HourReport>(&upload.payload).ok();
-            let Some(hour) = hour.filter(|hour| hour.is_plausible(wall_clock_ms())) else {
+            let Some(hour) = hour.filter(|hour| hour.is_plausible(grid::time::now_ms())) else {
                 let gateway = upload.gateway;
                 tracing::warn!(gateway, "a gateway's request statistics are invalid");
                 continue;

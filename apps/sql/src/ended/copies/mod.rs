@@ -20,7 +20,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use app_rules::archive::pump_api::{CopyId, CopyRequest, PumpRequest, PumpResponse};
-use data_pump::pump::wall_clock_ms;
 use grid::NodeId;
 use grid::jobs::Job;
 
@@ -77,6 +76,8 @@ async fn request(
     PumpResponse::decode(&response.await?).ok()
 }
 
+/// Zero without an agreed time, so that no copy expires.
 fn age(copy: CopyId) -> Duration {
-    Duration::from_millis(wall_clock_ms().saturating_sub(copy.created_ms))
+    let now = grid::time::if_agreed().unwrap_or_default();
+    Duration::from_millis(now.as_millis().saturating_sub(copy.created_ms))
 }

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use app_rules::LEVEL_FAULT_ISOLATION;
 use app_rules::archive::pump_api::{CopyId, CopyRequest, PumpResponse};
-use data_pump::pump::wall_clock_ms;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
@@ -41,7 +40,7 @@ pub(in crate::ended) async fn create(
     let local = |error| failed(shared.client.node_id(), error);
     let packs: Vec<_> = rows.iter().map(|row| (row.pack, &row.whole[..])).collect();
     let (copy, bytes) =
-        pack_copy_store::encode(partition, wall_clock_ms(), &packs).map_err(local)?;
+        pack_copy_store::encode(partition, grid::time::now_ms(), &packs).map_err(local)?;
     append(shared, copy, 0, bytes).await.map_err(local)?;
     let holders = shared.client.holders(partition);
     let mut missing = holders.len() / 2 + 1;
