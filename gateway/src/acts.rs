@@ -12,8 +12,10 @@ use grid_core::PartitionId;
 use processing_unit::acts::{Act, ActRecord};
 use processing_unit::units::home_keys;
 use processing_unit::{Actor, LEVEL_RECOVERY, UserId};
+use uuid::Uuid;
 
 use crate::calls::operation::{Operation, derived_id};
+use crate::calls::{CallContext, CallResult, Work};
 use crate::effects;
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -86,6 +88,32 @@ impl Author {
             outcome: None,
         }))
     }
+}
+
+/// Runs a client's destructive call. A call without a `target` is about its caller.
+pub(crate) async fn record_call<'a>(
+    CallContext { shared, by, .. }: CallContext<'a>,
+    name: &str,
+    mut target: Vec<Uuid>,
+    work: Work<'a>,
+) -> Result<CallResult, Failure> {
+    // Each attempt leaves a record for good, so only those that are not rejected are free.
+    shared.edge.charge_act(&by.caller)?;
+    if target.is_empty() {
+        target.push(by.user().0);
+    }
+    let target: Vec<_> = target.iter().map(Uuid::to_string).collect();
+    let author = Author {
+        operator: None,
+        user: by.viewer(),
+    };
+    let result = author
+        .record(&shared.grid, Some(name), &target.join("/"), work)
+        .await;
+    if result.is_ok() || outcome_of(&result).is_none() {
+        shared.edge.refund_act(&by.caller);
+    }
+    result
 }
 
 fn outcome_of<T>(result: &Result<T, Failure>) -> Option<&'static str> {

@@ -1,12 +1,7 @@
 //! The current time, and times on the wire.
 
+pub use grid::time::now;
 use grid_core::Timestamp;
-
-/// The system's wall-clock time.
-pub fn now() -> Timestamp {
-    let now_ms = jiff::Timestamp::now().as_millisecond();
-    Timestamp::from_millis(u64::try_from(now_ms).unwrap_or(0))
-}
 
 /// RFC 3339, UTC, with milliseconds.
 pub fn time(at: Timestamp) -> String {

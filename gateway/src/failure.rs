@@ -78,7 +78,9 @@ impl Failure {
         Self::new(ErrorCode::Unavailable, message).with(OUTCOME_UNKNOWN)
     }
 
-    pub(crate) fn is_outcome_unknown(&self) -> bool {
+    /// Whether the request may have been applied.
+    #[must_use]
+    pub fn is_outcome_unknown(&self) -> bool {
         self.detail == Some(OUTCOME_UNKNOWN)
     }
 

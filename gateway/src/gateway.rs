@@ -127,8 +127,7 @@ impl Gateway {
         };
         let address = bound.address;
         let tls_address = tls_listener.as_ref().map(|bound| bound.address);
-        let addresses = [Some(address), tls_address];
-        let mut addresses = addresses.iter().flatten();
+        let mut addresses = std::iter::once(address).chain(tls_address);
         let is_loopback = addresses.all(|address| address.ip().is_loopback());
         let (client, admin) = match options.topology {
             Topology::Node {
@@ -177,6 +176,7 @@ impl Gateway {
             entry_reads: EntryReads::new(grid.layout),
             response_cache: ResponseCache::default(),
             tracer: Tracer::new(&settings.tracing),
+            lineage: crate::lineage_of(grid.client.grid_id()),
             grid,
             hub,
             edge,
@@ -341,7 +341,10 @@ fn spawn_background_tasks(shared: &Arc<Shared>) {
     }));
     let task_shared = Arc::clone(shared);
     tasks.start(jobs.run(&ISOLATION, |_| async move {
-        let is_isolated = || task_shared.hub.has_stale_feed() && task_shared.is_cut_off();
+        let is_isolated = || {
+            task_shared.out_of_service().is_some()
+                || (task_shared.hub.has_stale_feed() && task_shared.is_cut_off())
+        };
         task_shared
             .connections
             .close_when_isolated(is_isolated)
@@ -397,9 +400,8 @@ fn read_metrics_tokens(path: &Path) -> Result<Vec<AdminToken>, GatewayError> {
         path: path.to_owned(),
         why,
     };
-    let text = std::fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
-    text.trim()
-        .split('\n')
+    let text = grid_config::read_trimmed(path).map_err(|error| unusable(error.to_string()))?;
+    text.split('\n')
         .map(AdminToken::parse)
         .collect::<Result<Vec<_>, _>>()
         .map_err(|_| unusable("a token for metrics has 64 hexadecimal digits".to_owned()))

@@ -45,6 +45,7 @@ pub struct Shared {
     pub(crate) web_files: WebFiles,
     pub settings: GatewaySettings,
     pub grid: Arc<Grid>,
+    pub(crate) lineage: String,
     /// Subscriptions and their fan-out.
     pub(crate) hub: Arc<Hub>,
     pub identity: Identity,
@@ -106,7 +107,9 @@ impl Shared {
 
     /// Whether another gateway may serve the requests that fail here. False for a partition that no gateway can reach.
     pub(crate) fn is_cut_off(&self) -> bool {
-        self.grid.client.is_cut_off() || !self.readiness.is_serving()
+        self.grid.client.is_cut_off()
+            || !self.readiness.is_serving()
+            || self.out_of_service().is_some()
     }
 
     /// The local node, for admin routes.

@@ -23,6 +23,7 @@ pub(crate) mod outbox_retry;
 pub mod records;
 pub(crate) mod routes;
 mod sessions;
+mod standby;
 mod status;
 mod suspended;
 pub(crate) mod table;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::table::AdminRoutes;
 use super::{
     clock, elastic, feature_level, history, members, messages, operate, operators, outbox,
-    outbox_retry, sessions, status, suspended, units,
+    outbox_retry, sessions, standby, status, suspended, units,
 };
 use crate::shared::Shared;
 
@@ -55,6 +55,9 @@ pub(crate) fn routes() -> AdminRoutes<Arc<Shared>> {
         .change("/feature-level/raise", feature_level::raise_to_newest)
         .change("/clock/confirm", clock::confirm)
         .change("/sessions/{user}/revoke", sessions::revoke)
+        .export("/revocations", sessions::list)
+        .export("/safeguards", standby::safeguards)
+        .change("/retirement/{step}", standby::change_stage)
         .read("/operator", operators::whoami)
         .read("/routes", operators::routes)
         .read("/operators", operators::list)

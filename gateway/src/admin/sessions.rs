@@ -1,9 +1,12 @@
-//! The admin route that revokes a user's sessions on every gateway.
+//! The admin routes that revoke a user's sessions on every gateway, and list the revocations.
 
 use axum::extract::Path;
+use grid_core::Timestamp;
 use processing_unit::UserId;
+use serde_json::json;
+use uuid::Uuid;
 
-use crate::auth::sessions;
+use crate::auth::{RestoreCutoff, sessions};
 use crate::connection::http::{self, AuthenticatedCaller, HttpResult, ok};
 use crate::shared::SharedState;
 
@@ -22,5 +25,28 @@ pub(super) async fn revoke(
     if let Some(audit) = shared.identity.audit() {
         audit.revoked(user_id, operator.caller.address);
     }
-    ok(&serde_json::json!({"user_id": user_id}))
+    ok(&json!({"user_id": user_id}))
+}
+
+/// Lists this node's copy of the revocations that are still needed, the newest first.
+pub(super) async fn list(shared: SharedState) -> HttpResult {
+    let known = shared.grid.client.revocations().borrow().clone();
+    let time = |seconds: u64| {
+        (seconds > 0)
+            .then(|| crate::convert::time(Timestamp::from_millis(seconds.saturating_mul(1_000))))
+    };
+    let now_s = grid::time::now_s();
+    let mut records: Vec<_> = known
+        .iter()
+        .filter(|one| !RestoreCutoff::is_one(one) && one.forget_at_s > now_s)
+        .collect();
+    records.sort_by_key(|one| std::cmp::Reverse(one.not_before_s));
+    let records = records.iter().map(|one| {
+        json!({"subject": Uuid::from_u128(one.subject), "issued_before": time(one.not_before_s), "kept_until": time(one.forget_at_s)})
+    });
+    ok(&json!({
+        "revocations": records.collect::<Vec<_>>(),
+        "all_issued_before": time(known.floor_s()),
+        "services_issued_before": RestoreCutoff::Services.of(&known).and_then(time),
+    }))
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use grid::jobs::Job;
+pub use grid::time::now_s;
 use grid_config::{GatewaySettings, Network};
 use processing_unit::UserId;
 use tokio::time::Instant;
@@ -35,6 +36,8 @@ use super::{loopback, origin};
 use crate::failure::{Detail, Failure};
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
+
+const AGREED_TIME_WAIT: std::time::Duration = std::time::Duration::from_secs(3);
 
 /// How far in the future an account's token may be dated.
 const ISSUED_AHEAD_S_MAX: u64 = 5;
@@ -476,9 +479,10 @@ impl Identity {
         user: UserId,
         newest_issued_at_s: u64,
     ) -> Result<u64, Failure> {
+        let now_s = revocation_time_s().await?;
         // Only an account's tokens are issued ahead of the clock.
         let ahead_s = self.sessions.as_ref().map(|_| self.next_issue_time_s(user));
-        let times = (now_s(), newest_issued_at_s.max(ahead_s.unwrap_or(0)));
+        let times = (now_s, newest_issued_at_s.max(ahead_s.unwrap_or(0)));
         Ok(self.revocations.revoke(grid, user, times).await?)
     }
 
@@ -487,7 +491,8 @@ impl Identity {
     /// # Errors
     /// The grid's error, if the revocation cannot be stored.
     pub async fn revoke_session(&self, grid: &Grid, id: Uuid) -> Result<(), Failure> {
-        Ok(self.revocations.revoke_session(grid, id, now_s()).await?)
+        let now_s = revocation_time_s().await?;
+        Ok(self.revocations.revoke_session(grid, id, now_s).await?)
     }
 
     /// The audit log; `None` in mode `trusted`, where identities are not verified.
@@ -506,9 +511,16 @@ impl Identity {
     }
 }
 
-/// The system's clock, in seconds since the Unix epoch.
-pub fn now_s() -> u64 {
-    u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or(0)
+/// The time for a revocation. By a wrong one it would revoke nothing, or later tokens too, and expire other revocations.
+async fn revocation_time_s() -> Result<u64, Failure> {
+    let agreed = tokio::time::timeout(AGREED_TIME_WAIT, grid::time::agreed()).await;
+    let agreed = agreed.map_err(|_| {
+        Failure::new(
+            ErrorCode::Unavailable,
+            "this gateway does not know the grid's time yet: try again, and see `grid doctor`",
+        )
+    })?;
+    Ok(agreed.as_millis() / 1_000)
 }
 
 /// A cryptographically secure random number.

@@ -41,6 +41,7 @@ pub(crate) use bearer::Bearer;
 pub use caller::{Caller, Identified};
 pub(crate) use identity::Identity;
 pub use identity::{random, random_secret};
+pub use revocation::RestoreCutoff;
 pub use roles::Role;
 pub use tokens::confidential_client::Grant;
 pub use tokens::issuers::TOKEN_LIFE_S;

@@ -23,6 +23,41 @@ use crate::protocol::code::ErrorCode;
 /// An upper bound on the time to issue a token, plus the gateway's clock skew.
 const ISSUING_S_MAX: u64 = 60;
 
+/// Credentials that a restore may have revived, and so revokes as a class. Each has a record under a subject that no user has.
+#[derive(Clone, Copy, Debug)]
+pub enum RestoreCutoff {
+    /// Services' tokens. Without a record, the time of the restore counts.
+    Services,
+    /// Accounts' sessions, which could otherwise renew their tokens.
+    Sessions,
+}
+
+impl RestoreCutoff {
+    const fn subject(self) -> u128 {
+        0x5afe_60a2_d000_8000_0000_0000_0000_0000 + self as u128
+    }
+
+    /// The record that revokes those from before this time.
+    pub const fn at(self, not_before_s: u64) -> Revocation {
+        Revocation {
+            subject: self.subject(),
+            not_before_s,
+            forget_at_s: u64::MAX,
+        }
+    }
+
+    /// The time before which they are revoked, if a restore has set one.
+    pub fn of(self, revocations: &Revocations) -> Option<u64> {
+        revocations.not_before_s(self.subject())
+    }
+
+    pub fn is_one(revocation: &Revocation) -> bool {
+        [Self::Services, Self::Sessions]
+            .iter()
+            .any(|one| one.subject() == revocation.subject)
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct RevocationList {
     known: watch::Receiver<Arc<Revocations>>,
@@ -60,6 +95,9 @@ impl RevocationList {
     pub(super) async fn predates_restore(&self, caller: &Caller) -> Result<bool, Failure> {
         if !caller.roles.has(Role::SERVICE) {
             return Ok(false);
+        }
+        if let Some(at_s) = RestoreCutoff::Services.of(&self.known.borrow()) {
+            return Ok(caller.issued_at_s < at_s);
         }
         if let Some(at_s) = self.restored_at_s.get() {
             return Ok(caller.issued_at_s < *at_s);

@@ -15,9 +15,9 @@ use uuid::Uuid;
 
 use super::context::{CallContext, CallResponse, Work};
 use super::operation::Requester;
-use super::raw_request::{PathValues, RawRequest, path_param_names};
-use super::{cached, guard, partial};
-use crate::acts::Author;
+use super::raw_request::{PathParams as _, PathValues, RawRequest, path_param_names};
+use super::{cached, partial};
+use crate::acts;
 use crate::auth::authorisation::{Action, Permission};
 use crate::auth::second_factor;
 use crate::connection::inbox::Inbox;
@@ -60,6 +60,11 @@ impl Cost {
 pub type StartFn = dyn for<'a> Fn(&Call, CallContext<'a>, &PathValues<'_>, RawRequest<'_>) -> Result<Work<'a>, Failure>
     + Send
     + Sync;
+
+pub type ReadTarget = fn(&Call, RawRequest<'_>) -> Result<Vec<Uuid>, Failure>;
+
+/// Returns `None` if there is nothing to check.
+pub type Precheck = for<'a> fn(CallContext<'a>, Uuid) -> Option<Pending<'a, ()>>;
 
 type NewInbox = fn(&Shared) -> Box<dyn Inbox>;
 
@@ -150,8 +155,10 @@ pub struct Call {
     pub takes_partial: bool,
     /// Whether the gateway's cache serves it with `read=stale`.
     pub(crate) is_cached: bool,
-    /// For a destructive call, whose author is recorded: the UUID fields that name its target.
-    pub destroys: Option<&'static [&'static str]>,
+    /// For a destructive call, whose author is recorded: decodes the IDs in the request that name its target.
+    pub destroys: Option<ReadTarget>,
+    /// Runs before the call, with the ID in its path.
+    pub precheck: Option<Precheck>,
     pub strictness: Strictness,
     summary: Option<&'static str>,
     pub request: Option<SchemaFn>,
@@ -215,6 +222,7 @@ impl Call {
             takes_partial: signature.takes_partial,
             is_cached: false,
             destroys: None,
+            precheck: None,
             strictness: Strictness::Typos,
             summary: None,
             request: signature.request,
@@ -520,14 +528,16 @@ impl Call {
             coverage,
         };
         let mut work = (self.begin)(self, context, path_values, sent)?;
-        if let Some(fields) = self.destroys {
-            let target = target_of(by, path_values, fields, json);
-            let author = Author {
-                operator: None,
-                user: by.viewer(),
-            };
-            let name = Some(self.standard_name());
-            work = async move { author.record(&shared.grid, name, &target, work).await }.boxed();
+        if let Some(check) = self
+            .precheck
+            .and_then(|check| check(context, Uuid::read(path_values)?))
+        {
+            work = async move { check.await.map(|()| work)?.await }.boxed();
+        }
+        if let Some(read_target) = self.destroys {
+            let in_path = Uuid::read(path_values).into_iter();
+            let target = in_path.chain(read_target(self, sent)?).collect();
+            work = acts::record_call(context, self.standard_name(), target, work).boxed();
         }
         if second_factor::is_restricted(&by.caller) {
             work = work
@@ -547,30 +557,5 @@ impl Call {
             self.class == CommandClass::Draining,
             work,
         ))
-    }
-}
-
-/// The IDs in a request's path and `fields`, joined by slashes. A request without any is about its caller.
-fn target_of(
-    by: Requester<'_>,
-    path_values: &PathValues<'_>,
-    fields: &[&'static str],
-    json: &str,
-) -> String {
-    let in_path = path_values
-        .iter()
-        .flatten()
-        .map(|value| Uuid::try_parse(value.as_str()).ok());
-    let in_body = fields
-        .iter()
-        .map(|field| guard::entity_in(field, json.as_bytes()));
-    let ids: Vec<_> = in_path
-        .chain(in_body)
-        .flatten()
-        .map(|id| id.to_string())
-        .collect();
-    match ids.is_empty() {
-        true => by.user().to_string(),
-        false => ids.join("/"),
     }
 }

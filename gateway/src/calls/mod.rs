@@ -22,7 +22,7 @@ mod table;
 mod untagged;
 
 pub use crate::auth::authorisation::Permission;
-pub use call::{BodyGuard, Call, Cost, Decoded, Signature, StartFn};
+pub use call::{BodyGuard, Call, Cost, Decoded, Precheck, ReadTarget, Signature, StartFn};
 pub use context::{CallContext, CallResponse, CallResult, Positioned, Work};
 pub use handler::{Input, Serve};
 pub use operation::{Operation, Requester, derived_bits};

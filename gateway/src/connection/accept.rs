@@ -26,6 +26,7 @@ use tokio_rustls::server::TlsStream;
 
 use super::admission::Class;
 use super::http::{problem, router};
+use super::own_wakes;
 use super::tls::{self, TlsTerminator};
 use super::upgrade::ConnectionPermit;
 use crate::auth::PeerAddress;
@@ -48,6 +49,10 @@ const HEADERS_MAX: usize = 64;
 const HTTP_BUFFER_BYTES_MAX: usize = 32 << 10;
 /// The pause after a failed `accept`, typically because the system has run out of sockets.
 const ACCEPT_RETRY_MS: u64 = 50;
+static ACCEPTING: grid::jobs::JobSpec =
+    grid::jobs::JobSpec::internal("new_connections", "accepts clients' connections")
+        .remedy("raise the limit on open files (`LimitNOFILE`), or lower gateway.connections_max")
+        .on_demand(Duration::from_secs(10));
 /// The connections that may wait for `accept`; the kernel lowers it to `net.core.somaxconn`. Further clients try again after a second
 /// or more. The standard library's 128 overflow during one short stall when an on-sale opens.
 const ACCEPT_BACKLOG_MAX: i32 = 32_767;
@@ -109,8 +114,8 @@ impl Listener {
         loop {
             let (stream, peer) = match self.listener.accept().await {
                 Ok(accepted) => accepted,
-                Err(error) => {
-                    tracing::warn!(%error, "a connection cannot be accepted");
+                failed @ Err(_) => {
+                    shared.grid.client.jobs().record(&ACCEPTING, "", &failed);
                     tokio::time::sleep(Duration::from_millis(ACCEPT_RETRY_MS)).await;
                     continue;
                 }
@@ -358,6 +363,7 @@ async fn serve<I>(
             }
         }
     });
+    let serving = pin!(own_wakes::absorb(serving));
     let class = || match is_responding.load(Ordering::Relaxed) {
         true => Class::Finishing,
         false => Class::Connected,

@@ -22,6 +22,7 @@ mod goodbye;
 pub mod http;
 mod in_flight;
 pub mod inbox;
+mod own_wakes;
 mod pong;
 pub(crate) mod prober;
 mod readiness;

@@ -24,7 +24,8 @@ struct Ping {
 /// A ping with other fields, or with malformed `routes`, remains a valid sign of life.
 pub(super) fn answer(shared: &Shared, caller: &Caller, message: &str) -> Value {
     let is_cut_off = shared.is_cut_off();
-    let mut pong = json!({"timestamp": now().as_millis(), "cut_off": is_cut_off});
+    let mut pong =
+        json!({"timestamp": now().as_millis(), "cut_off": is_cut_off, "lineage": shared.lineage});
     if message.len() <= PING_BYTES_MAX
         && let Ok(ping) = serde_json::from_str::<Ping>(message)
         && let Some(entity_types) = ping.routes

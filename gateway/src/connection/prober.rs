@@ -32,6 +32,8 @@ impl Shared {
     pub(super) fn unready_reason(&self) -> Option<&'static str> {
         if self.is_draining() {
             Some("it is about to stop")
+        } else if let Some(reason) = self.out_of_service() {
+            Some(reason)
         } else if self.node().is_ok_and(|node| !node.knows_time()) {
             Some("the node does not know the time")
         } else if self.readiness.starting.load(Ordering::Relaxed)

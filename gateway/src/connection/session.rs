@@ -82,10 +82,10 @@ pub(super) struct Session {
     end: Option<Instant>,
 }
 
-/// When the caller's session expires, by the local clock.
+/// When the caller's session expires.
 fn session_expiry(shared: &Shared, caller: &Caller, now: Instant) -> Option<Instant> {
     let end_ms = i64::try_from(caller.expires_at_s?.checked_mul(1_000)?).ok()?;
-    let mut left_ms = end_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
+    let mut left_ms = end_ms.saturating_sub(grid::time::now_utc().as_millisecond());
     // The leeway has admitted an expired token. Ending its session at once would make the client reconnect in a loop.
     if left_ms <= 0 {
         left_ms += (shared.settings.identity.leeway_s * 1_000).cast_signed();

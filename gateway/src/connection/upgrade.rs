@@ -24,6 +24,7 @@ use crate::auth::PeerAddress;
 use crate::edge::exchange::TimedSocket;
 use crate::edge::{Peer, Quota};
 use crate::failure::Failure;
+use crate::lineage;
 use crate::protocol::SUBPROTOCOL;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
@@ -62,7 +63,10 @@ pub(crate) async fn upgrade(
         .contains_key(header::SEC_WEBSOCKET_PROTOCOL);
     let permit = request.extensions_mut().remove::<ConnectionPermit>();
     let upgraded = hyper::upgrade::on(&mut request);
-    let tasks = shared.tasks.clone();
+    let (tasks, lineage) = (
+        shared.tasks.clone(),
+        [(lineage::HEADER, shared.lineage.clone())],
+    );
     tasks.spawn(async move {
         let _permits = (permit, peer);
         let Ok(upgraded) = upgraded.await else {
@@ -85,7 +89,7 @@ pub(crate) async fn upgrade(
             .await;
     });
     let protocol = offers_subprotocol.then_some([(header::SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL)]);
-    Ok((protocol, switching_protocols(&accept)).into_response())
+    Ok((protocol, lineage, switching_protocols(&accept)).into_response())
 }
 
 pub(super) fn switching_protocols(accept: &str) -> Response {

@@ -59,6 +59,8 @@ const SERVICE_REQUESTS_FACTOR: u64 = 2_500;
 const LOGOUTS: RateLimit = RateLimit::burst(1_000, Duration::from_secs(60));
 /// After its burst, an address gets one login attempt and one one-time code per interval.
 const LOGIN_INTERVAL: Duration = Duration::from_secs(1);
+/// Rejected destructive calls, each of which stays in the journal.
+const REJECTED_ACTS: RateLimit = RateLimit::burst(100, Duration::from_secs(30));
 const ADDRESS_REPLAYS: RateLimit = RateLimit::burst(ADDRESS_REPLAYS_MAX, ADDRESS_REPLAY_INTERVAL);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,11 +75,12 @@ enum ExceededLimit {
     AddressReplays,
     UserSockets,
     UserRequests,
+    RejectedActs,
 }
 
 impl ExceededLimit {
     /// All variants in declaration order, with the metric labels `by` and `what` and the error message.
-    const ALL: [(Self, &'static str, &'static str, &'static str); 9] = [
+    const ALL: [(Self, &'static str, &'static str, &'static str); 10] = [
         (
             Self::AddressConnections,
             "address",
@@ -131,6 +134,12 @@ impl ExceededLimit {
             "user",
             "requests",
             "you have sent too many requests",
+        ),
+        (
+            Self::RejectedActs,
+            "address",
+            "rejected_acts",
+            "too many of your cancellations, refunds or erasures were rejected",
         ),
     ];
 }
@@ -323,6 +332,37 @@ impl Edge {
     /// Charges a log replay, for a client that resumes from an old cursor, to its address.
     pub fn replay(&self, client: IpAddr) -> Result<(), Failure> {
         self.charge(client, 1, ExceededLimit::AddressReplays)
+    }
+
+    /// Charges a destructive call, until [`Self::refund_act`].
+    pub(crate) fn charge_act(&self, caller: &Caller) -> Result<(), Failure> {
+        let Some(limiters) = self.limiters_of_acts(caller) else {
+            return Ok(());
+        };
+        let taken = limiters.acts.take(REJECTED_ACTS, self.now_ns());
+        taken.map_err(|wait_ms| self.reject(ExceededLimit::RejectedActs, wait_ms))
+    }
+
+    pub(crate) fn refund_act(&self, caller: &Caller) {
+        if let Some(limiters) = self.limiters_of_acts(caller) {
+            limiters.acts.refund(1, REJECTED_ACTS);
+        }
+    }
+
+    /// Customers can make new user IDs, so they share their address's limit. Staff must not depend on the customers beside them.
+    fn limiters_of_acts(&self, caller: &Caller) -> Option<Arc<Limiters>> {
+        let is_staff = caller.is_manager
+            || caller.roles.has(Role::HOST)
+            || caller.roles.has_other_staff_role();
+        (!self.is_exempt(caller.address)).then(|| match is_staff {
+            true => self
+                .users
+                .table
+                .limiters(caller.user.0.as_u128(), self.now_ns()),
+            false => self
+                .addresses
+                .limiters(key_of(caller.address), self.now_ns()),
+        })
     }
 
     /// Takes tokens from the address's bucket for a rate limit.

@@ -33,6 +33,7 @@ pub(crate) struct Limiters {
     pub(super) codes: TokenBucket,
     pub(super) logins: TokenBucket,
     pub(super) replays: TokenBucket,
+    pub(super) acts: TokenBucket,
 }
 
 /// Evictable connections by sequence number. The first has been idle longest.
@@ -74,6 +75,7 @@ impl Limiters {
             &self.codes,
             &self.logins,
             &self.replays,
+            &self.acts,
         ];
         rates.iter().all(|rate| rate.is_full(now_ns))
     }

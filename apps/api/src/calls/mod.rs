@@ -1,5 +1,6 @@
 //! The table of all calls, assembled from the entries of each area.
 
+mod destructive;
 #[cfg(all(test, debug_assertions))]
 mod documents;
 pub(crate) mod guards;
@@ -20,18 +21,6 @@ use crate::auctions::{import, live, office, saleroom, video};
 use crate::payments::wallets;
 use crate::ticketing::{orders, places, plans, shows};
 use crate::{archive, desk, management};
-
-/// The calls whose author is recorded, by standard name, with the fields that name their target.
-const DESTRUCTIVE: [(&str, &[&str]); 8] = [
-    ("cancel_event", &["event_id"]),
-    ("cancel_auction", &[]),
-    ("cancel_sale", &["sale_id"]),
-    ("forget_person", &["user"]),
-    ("return_tickets", &["event_id", "order_id"]),
-    ("refund_order", &["event_id", "order_id"]),
-    ("remove_origin", &["event_id", "origin_id"]),
-    ("refund_request", &["event_id", "request_id"]),
-];
 
 /// All calls. The generated API documents and the metrics depend on their order.
 pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
@@ -67,8 +56,7 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
     ];
     let topics = TOPIC_KINDS.iter().map(|topic| topic.kind).collect();
     let calls = tables.into_iter().flatten().map(|mut call| {
-        let row = DESTRUCTIVE.iter().find(|row| row.0 == call.standard_name());
-        call.destroys = row.map(|row| row.1);
+        call.destroys = destructive::target_reader(call.standard_name());
         call
     });
     CallTable::new(calls.collect(), topics)

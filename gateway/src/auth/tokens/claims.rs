@@ -42,6 +42,13 @@ struct Access {
 }
 
 impl Claims {
+    /// The later of `iat` and `nbf`; `None` if `nbf` is no number.
+    pub(crate) fn valid_from_s(&self) -> Option<u64> {
+        let not_before = self.others.get("nbf").filter(|nbf| !nbf.is_null());
+        let not_before_s = not_before.map_or(Some(0.0), Value::as_f64)?;
+        Some(self.iat.max(not_before_s.round() as u64))
+    }
+
     /// Whether `typ` is absent or one of these types. This excludes refresh tokens, for example.
     pub(crate) fn has_type(&self, types: &[&str]) -> bool {
         self.typ

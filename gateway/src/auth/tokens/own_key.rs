@@ -56,10 +56,13 @@ impl std::str::FromStr for IdentityPublicKey {
     type Err = IdentityPublicKeyError;
 
     fn from_str(text: &str) -> Result<Self, IdentityPublicKeyError> {
-        let mut keys = text.split_whitespace().map(|line| {
-            let bytes = URL_SAFE_NO_PAD.decode(line).ok()?;
-            VerifyingKey::from_bytes(&<[u8; 32]>::try_from(bytes).ok()?).ok()
-        });
+        let mut keys = text
+            .trim_start_matches('\u{feff}')
+            .split_whitespace()
+            .map(|line| {
+                let bytes = URL_SAFE_NO_PAD.decode(line).ok()?;
+                VerifyingKey::from_bytes(&<[u8; 32]>::try_from(bytes).ok()?).ok()
+            });
         let key = Box::new(keys.next().flatten().ok_or(IdentityPublicKeyError)?);
         let also_accepted = keys
             .collect::<Option<Vec<_>>>()
@@ -77,6 +80,16 @@ impl IdentityPublicKey {
             also_accepted: Vec::new(),
         })
         .collect()
+    }
+
+    /// Stops accepting the keys that `is_withdrawn` selects. The signing key stays.
+    pub fn withdraw(&mut self, is_withdrawn: impl Fn(&Self) -> bool) {
+        let others = self
+            .accepted()
+            .into_iter()
+            .skip(1)
+            .filter(|key| !is_withdrawn(key));
+        self.also_accepted = others.map(|key| *key.key).collect();
     }
 
     /// The key ID (`kid`) in tokens, which distinguishes the keys of different grids.
@@ -183,7 +196,7 @@ mod tests {
     fn a_public_key_round_trips_and_does_not_reveal_the_secret() {
         let key = IdentityKey::from_seed(&[9; 32]);
         let text = key.public().to_string();
-        assert_eq!(format!("{text}\n").parse(), Ok(key.public()));
+        assert_eq!(format!("\u{feff}{text}\r\n").parse(), Ok(key.public()));
         assert_ne!(key.public(), IdentityKey::from_seed(&[8; 32]).public());
         let secret = URL_SAFE_NO_PAD.encode([9; 32]);
         assert!(!text.contains(&secret));

@@ -105,8 +105,6 @@ impl TokenError {
 
     pub fn of(kind: &ErrorKind) -> Self {
         match kind {
-            ErrorKind::ExpiredSignature => Self::Expired,
-            ErrorKind::ImmatureSignature => Self::NotYetValid,
             ErrorKind::InvalidIssuer => Self::Issuer,
             ErrorKind::InvalidAudience => Self::Audience,
             ErrorKind::InvalidSignature => Self::Signature,
@@ -410,14 +408,17 @@ impl Verifier {
         now_s: u64,
     ) -> Result<Claims, TokenError> {
         let mut validation = Validation::new(algorithm);
-        validation.leeway = self.leeway_s;
-        validation.validate_nbf = true;
+        // The library would use the machine's clock.
+        validation.validate_exp = false;
         validation.set_issuer(&rules.issuers);
         validation.set_audience(&[&rules.audience]);
         validation.set_required_spec_claims(&["exp", "iss", "sub"]);
         let claims = decode::<Claims>(token, key, &validation)
             .map_err(|error| TokenError::of(error.kind()))?
             .claims;
+        if claims.exp < now_s.saturating_sub(self.leeway_s) {
+            return Err(TokenError::Expired);
+        }
         if rules.audience.is_empty() || !claims.has_audience() {
             let client = claims.client_without_audience().ok_or(TokenError::Claims)?;
             if !rules.trusted_clients.iter().any(|one| one == client) {
@@ -427,7 +428,7 @@ impl Verifier {
         if claims.sub.is_empty() || !claims.has_type(rules.types) {
             return Err(TokenError::Claims);
         }
-        if claims.iat > now_s.saturating_add(self.leeway_s) {
+        if claims.valid_from_s().ok_or(TokenError::Claims)? > now_s.saturating_add(self.leeway_s) {
             return Err(TokenError::NotYetValid);
         }
         if claims.exp.saturating_sub(claims.iat) > self.life_max_s {

@@ -31,13 +31,16 @@ const CONNECTED_DELAY_MAX: Duration = Duration::from_millis(150);
 const VISITOR_WAIT_MAX: Duration = Duration::from_secs(25);
 /// Waiting visitors may take the gateway's connection slots divided by this.
 const VISITOR_SLOTS_DIVISOR: u64 = 3;
-/// After this many rejections in one standing queue, they evidently do not shorten the queue, as when clients ignore the retry delay. One
-/// request in [`ADMITTED_ONE_IN`] is then admitted.
-const REJECTIONS_BEFORE_SHARE: u64 = 512;
+/// Rejections that have not ended a standing queue in this time evidently cannot, as when clients ignore the retry delay. One request
+/// in [`ADMITTED_ONE_IN`] is then admitted. Doing so earlier would slow the rejection of a crowd's first wave.
+const SHARE_AFTER: Duration = Duration::from_secs(2);
 const ADMITTED_ONE_IN: u64 = 16;
 /// A rejection costs a third of what a success costs, so rejected clients are told to return at this rate for each thread. A few
 /// return at once, and thousands over many seconds.
 const RETURNS_PER_S: u32 = 150;
+/// The first clients return this many times as fast, because a wave of rejections leaves the gateway idle.
+const EARLY_RETURNS_FACTOR: u32 = 3;
+const EARLY_RETURNS_FOR: Duration = Duration::from_secs(3);
 const RETURN_WAIT_MAX: Duration = Duration::from_secs(19);
 /// Added to each retry delay, with as much again of jitter.
 const SHORTEST_RETRY_MS: u64 = 500;
@@ -75,6 +78,7 @@ pub(crate) struct Admission {
     waiting_visitors_max: u64,
     /// Since the queue began to stand. Of all classes together, so that a rare one gets its share at once.
     overload_rejections: AtomicU64,
+    first_rejection: Mutex<Instant>,
     rejected_connected: Counter,
     rejected_anonymous: Counter,
     rejected_visitors: Counter,
@@ -91,6 +95,7 @@ impl Admission {
             visitors: Allowances::new(),
             waiting_visitors_max: (connections_max as u64).div_ceil(VISITOR_SLOTS_DIVISOR),
             overload_rejections: AtomicU64::new(0),
+            first_rejection: Mutex::new(Instant::now()),
             rejected_connected: counter("connected"),
             rejected_anonymous: counter("new_connection"),
             rejected_visitors: counter("handshake"),
@@ -157,7 +162,11 @@ impl Admission {
             return Ok(());
         }
         let count = self.overload_rejections.fetch_add(1, Ordering::Relaxed);
-        if count >= REJECTIONS_BEFORE_SHARE && count.is_multiple_of(ADMITTED_ONE_IN) {
+        if count == 0 {
+            *self.first_rejection.lock() = Instant::now();
+        } else if count.is_multiple_of(ADMITTED_ONE_IN)
+            && self.first_rejection.lock().elapsed() >= SHARE_AFTER
+        {
             return Ok(());
         }
         rejected.increment(1);
@@ -170,7 +179,11 @@ impl Admission {
     fn schedule_return(&self) -> Duration {
         let (mut next, now) = (self.next_return.lock(), Instant::now());
         let wait = next.saturating_duration_since(now).min(RETURN_WAIT_MAX);
-        *next = now + wait + self.return_interval;
+        let interval = match wait < EARLY_RETURNS_FOR {
+            true => self.return_interval / EARLY_RETURNS_FACTOR,
+            false => self.return_interval,
+        };
+        *next = now + wait + interval;
         wait
     }
 }

@@ -266,20 +266,15 @@ async fn endless_rejections_spread_their_retries_and_let_some_requests_pass() {
     let gateway = Gateway::start().await;
     let _busy = gateway.connect(2_000, true);
     sleep(SECOND * 2).await;
-    let class = |number| {
-        if number < 512 {
-            Class::Connected
-        } else {
-            Class::New
-        }
-    };
-    let results = Vec::from_iter((0..512 + 3_200).map(|n| gateway.admit(class(n), None)));
-    assert!(results[..512].iter().all(Result::is_err));
-    let waits_s = Vec::from_iter(
-        results
-            .iter()
-            .filter_map(|result| Some(result.err()?.as_secs())),
+    let wait_s = |_| Some(gateway.admit(Class::Connected, None).err()?.as_secs());
+    let waits_s = Vec::from_iter((0..4_000).map(wait_s));
+    assert!(waits_s.iter().all(Option::is_some), "a first wave");
+    assert_eq!(
+        [0, 1_350, 2_400, 3_999].map(|client| waits_s[client]),
+        [0, 3, 10, 19].map(Some)
     );
-    assert_eq!(results.len() - waits_s.len(), 200);
-    assert_eq!([0, 1_500, 3_500].map(|client| waits_s[client]), [0, 10, 19]);
+
+    sleep(SHARE_AFTER).await;
+    let later = (0..3_200).map(|_| gateway.admit(Class::New, None));
+    assert_eq!(later.filter(Result::is_ok).count(), 200);
 }

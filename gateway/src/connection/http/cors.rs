@@ -13,7 +13,7 @@ use crate::pages::file::add_vary;
 const METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
 /// The response headers that a page may read, besides those that browsers always show.
 const EXPOSED: &str = "content-disposition, date, etag, grid-age-ms, grid-deliveries, grid-expires-at, grid-leased-until, \
-                       grid-position, location, retry-after, www-authenticate, x-request-id";
+                       grid-lineage, grid-position, location, retry-after, www-authenticate, x-request-id";
 /// The longest time for which Chromium caches a preflight. Each request's origin is checked again anyway.
 const PREFLIGHT_AGE_S: &str = "7200";
 const PREFLIGHT_VARY: &str =

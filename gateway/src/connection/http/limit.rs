@@ -77,10 +77,18 @@ pub(super) async fn limit_api(shared: SharedState, request: Request, next: Next)
     if let Some(response) = early_response(&shared, call, cors.as_ref(), &request) {
         return with_headers(response, cors);
     }
-    with_headers(observe(&shared, call, request, next).await, cors)
+    let lineage = shared.requested_lineage(&request);
+    let mut response = observe(&shared, call, request, next).await;
+    // An unrelated grid rejects the client's token, and must not be taken for the right one.
+    if let Some(lineage) = lineage.filter(|_| response.status().is_success()) {
+        response
+            .headers_mut()
+            .insert(crate::lineage::HEADER, lineage);
+    }
+    with_headers(response, cors)
 }
 
-/// The response to a preflight, `forbidden` or `rate_limited`; `None` if the request may go on.
+/// The response to a preflight, `forbidden`, `unavailable` or `rate_limited`; `None` if the request may go on.
 fn early_response(
     shared: &Shared,
     call: Option<&Call>,
@@ -116,6 +124,7 @@ fn admit(shared: &Shared, call: Option<&Call>, request: &Request) -> Result<(), 
             .identity
             .check_local(request.uri(), request.headers())?;
     }
+    shared.check_service(request)?;
     let Some(peer) = request.extensions().get::<Peer>() else {
         return Ok(());
     };

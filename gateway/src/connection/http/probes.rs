@@ -47,10 +47,24 @@ struct Ready {
     /// A clock jump that the grid has not accepted, and its remedy.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    out_of_service: bool,
 }
 
-async fn health(shared: SharedState) -> HttpResult {
+fn has_parameter(uri: &Uri, name: &str) -> bool {
+    let mut parameters = uri.query().unwrap_or_default().split('&');
+    parameters.any(|one| one.split('=').next() == Some(name))
+}
+
+async fn health(shared: SharedState, uri: Uri) -> HttpResult {
     let mut health = serde_json::json!({"status": "ok"});
+    if let Some(now) = grid::time::if_agreed().filter(|_| has_parameter(&uri, "time")) {
+        health["time"] = crate::convert::time(now).into();
+    }
+    if has_parameter(&uri, "lineage") {
+        health["lineage"] = shared.lineage.as_str().into();
+        health["stage"] = serde_json::json!(shared.grid.client.retirement().stage);
+    }
     if grid_core::restore::is_staging_id(shared.grid.client.grid_id()) {
         health["staging"] = true.into();
     }
@@ -71,8 +85,7 @@ async fn missing_replicas(shared: &Shared) -> Option<Vec<PartitionId>> {
 }
 
 async fn ready(shared: SharedState, uri: Uri) -> HttpResult {
-    let mut parameters = uri.query().unwrap_or_default().split('&');
-    let missing_replicas = match parameters.any(|one| one.split('=').next() == Some("replicas")) {
+    let missing_replicas = match has_parameter(&uri, "replicas") {
         true => missing_replicas(&shared).await,
         false => None,
     };
@@ -108,6 +121,7 @@ async fn ready(shared: SharedState, uri: Uri) -> HttpResult {
             without_leader,
             draining: shared.is_draining(),
             clock: clock.map(|jump| jump.to_string()),
+            out_of_service: shared.out_of_service().is_some(),
         },
     )
 }
