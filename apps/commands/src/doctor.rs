@@ -35,7 +35,7 @@ pub(crate) fn check(statuses: &[&NodeStatus], backlogs: &Value) -> Vec<Finding> 
         findings.extend(long_queues(queues));
     }
     findings.extend(reconciliation(statuses));
-    let now_ms = statuses.iter().map(|status| status.clock_ms).max();
+    let now_ms = statuses.iter().map(|status| status.grid_time_ms()).max();
     for backlog in Vec::<PartitionBacklog>::deserialize(backlogs).unwrap_or_default() {
         findings.extend(waiting_notifications(&backlog));
         findings.extend(dropped_notifications(&backlog, now_ms.unwrap_or_default()));

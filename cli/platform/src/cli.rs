@@ -15,7 +15,7 @@ use crate::commands::server::gateway;
 use crate::commands::sql::{replay, report};
 use crate::commands::storage::{backup, snapshot};
 use crate::commands::tools::{call, completions, load, manual};
-use crate::commands::{audit, export, pump, scale, spaces, units, up};
+use crate::commands::{audit, export, pump, scale, spaces, standby, units, up};
 use crate::recovery::restore_args::RestoreArgs;
 
 /// Run and operate Spacegrid, a replicated in-memory data grid.
@@ -104,10 +104,13 @@ pub(crate) enum Command {
     Backup(backup::BackupCommand),
     /// Restore a grid from the database, alone or with a backup, into an empty --data-dir
     Restore(RestoreArgs),
+    /// Watch a second site, let it take over, or hand over to it
+    #[command(subcommand)]
+    Standby(standby::StandbyCommand),
     /// Create and show certificates for mutual TLS between nodes
     #[command(subcommand)]
     Certs(certs::CertsCommand),
-    /// Issue tokens signed with the grid's identity key, or revoke a user's or a service's
+    /// Issue tokens signed with the grid's identity key, revoke them, or list revocations
     #[command(subcommand)]
     Token(token::TokenCommand),
     /// Add, list or revoke operators, each with a token of their own
@@ -160,7 +163,11 @@ impl Command {
 
     /// Whether the command writes files that other accounts on this machine must not read.
     pub(crate) fn writes_private_files(&self) -> bool {
-        self.is_server() || matches!(self, Self::Up(_) | Self::Backup(_) | Self::Restore(_))
+        self.is_server()
+            || matches!(
+                self,
+                Self::Up(_) | Self::Backup(_) | Self::Restore(_) | Self::Standby(_)
+            )
     }
 
     /// Whether the command targets an existing grid, rather than creating or running one.
@@ -169,6 +176,7 @@ impl Command {
             Self::Up(_) | Self::Gateway(_) | Self::Restore(_) | Self::Certs(_) => false,
             Self::Node(command) => !command.runs_a_node(),
             Self::Unit(command) => !matches!(command, units::UnitCommand::New { .. }),
+            Self::Standby(command) => matches!(command, standby::StandbyCommand::Handover(_)),
             Self::Backup(command) => !matches!(command, backup::BackupCommand::Restore(_)),
             _ => true,
         }
@@ -180,6 +188,9 @@ impl Command {
             Self::Pump(_)
             | Self::Audit(_)
             | Self::Restore(_)
+            | Self::Standby(
+                standby::StandbyCommand::Promote(_) | standby::StandbyCommand::Compare(_),
+            )
             | Self::Report(_)
             | Self::Replay(_)
             | Self::Verify(_) => true,

@@ -8,8 +8,8 @@ use processing_unit::NoApps;
 use crate::application::{Build, needs_apps};
 use crate::cli::{Command, definition};
 use crate::commands::{
-    audit, cluster, export, operations, pump, scale, security, server, spaces, sql, storage, tools,
-    units, up,
+    audit, cluster, export, operations, pump, scale, security, server, spaces, sql, standby,
+    storage, tools, units, up,
 };
 
 /// Runs a command. A command whose database queries have no timeout is aborted if the database stops responding.
@@ -71,6 +71,7 @@ async fn dispatch(
         Command::Snapshot(command) => storage::snapshot::run(&context, command).await,
         Command::Backup(command) => storage::backup::run(build, context, command).await,
         Command::Restore(args) => storage::restore::run(build, context, args).await,
+        Command::Standby(command) => standby::run(build, context, command).await,
         Command::Certs(command) => security::certs::run(&context, command),
         Command::Operator(command) => security::operator::run(&context, command).await,
         Command::Token(command) => security::token::run(build, &context, command).await,

@@ -15,7 +15,7 @@ const GROUPS: [(&str, &str); 9] = [
     ),
     ("Store data and program it", "space unit call"),
     ("Report and audit", "report replay audit pump export"),
-    ("Back up and restore", "backup snapshot restore"),
+    ("Back up and restore", "backup snapshot restore standby"),
     (
         "Manage access and personal data",
         "operator token session certs person",

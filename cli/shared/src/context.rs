@@ -272,7 +272,7 @@ impl Context {
 }
 
 /// Checks and normalises the values of `--url`.
-fn gateway_urls(given: &[String]) -> Result<Vec<String>, Failure> {
+pub fn gateway_urls(given: &[String]) -> Result<Vec<String>, Failure> {
     let uses_tls = tls::any_https(given);
     let check = |text: &String| {
         let parts = text.trim().split_once("://");

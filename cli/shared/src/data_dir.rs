@@ -314,7 +314,7 @@ impl DataDir {
             Err(error) => return Err(self.unusable(&format!("cannot be read: {error}")).into()),
         };
         let hint = "the signing key must be 64 hexadecimal digits on a line of their own";
-        parse_secret(text.trim()).ok_or_else(|| {
+        parse_secret(text.trim_start_matches('\u{feff}').trim()).ok_or_else(|| {
             self.unusable(&format!("has a damaged {name}: {hint}"))
                 .into()
         })

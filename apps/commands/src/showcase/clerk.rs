@@ -82,7 +82,7 @@ impl Clerk<'_> {
         let Some(ring) = rings.rings.first().filter(is_ours) else {
             return Ok(Some(End::TakenOver));
         };
-        let Some(action) = next_action(ring, Timestamp::now()) else {
+        let Some(action) = next_action(ring, grid::time::now_utc()) else {
             return Ok(None);
         };
         let mut body = json!({"action": action, "step": ring.step});

@@ -58,7 +58,7 @@ impl AuctionSlot {
             return Ok(());
         }
         let end_time: Timestamp = auction.end_time.parse()?;
-        if !world.can_simulate || Timestamp::now() + LAST_BID >= end_time {
+        if !world.can_simulate || grid::time::now_utc() + LAST_BID >= end_time {
             return Ok(());
         }
         while self.bidders.len() < BIDDERS_PER_AUCTION {

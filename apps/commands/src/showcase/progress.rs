@@ -1,6 +1,6 @@
 //! The progress of a scenario, as the console shows it.
 
-use cli_platform::process::recent_errors::now_ms;
+use grid::time::now_ms;
 use parking_lot::Mutex;
 use serde::Serialize;
 

@@ -10,6 +10,7 @@ pub(crate) mod security;
 pub mod server;
 pub(crate) mod spaces;
 pub mod sql;
+pub(crate) mod standby;
 pub(crate) mod storage;
 pub(crate) mod tools;
 pub(crate) mod units;

@@ -12,7 +12,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let nodes: Vec<(u64, u64, BackupStatus)> = observed
         .statuses()
         .filter(|(_, status)| !is_staging(status))
-        .filter_map(|(id, status)| Some((id, status.clock_ms, BackupStatus::of(status)?)))
+        .filter_map(|(id, status)| Some((id, status.grid_time_ms(), BackupStatus::of(status)?)))
         .collect();
     // The first node with a schedule takes the backups.
     let Some((runner, clock_ms, status)) =

@@ -66,7 +66,7 @@ fn remedy(access_error: AccessError) -> (&'static str, &'static str) {
     match access_error {
         AccessError::WrongPassword => (
             "database_password",
-            "correct user and password in --database-url or DATABASE_URL and restart the nodes, or give the \
+            "correct user and password in the database URL, and restart the nodes unless it is in a file; or give the \
              user this password on the server; the pump then resumes automatically",
         ),
         AccessError::NotAdmitted => (

@@ -111,9 +111,8 @@ fn failed(id: u64, wal: &WalStatus) -> Option<Finding> {
         subject: format!("node {id}"),
         cause: "its log rejects writes although the disk has free space".to_owned(),
         evidence: vec![format!("the spare segment is ready: {}", wal.spare_ready)],
-        action: format!(
-            "read node-{id}/node.log for the disk's error; a node whose log failed stops by itself"
-        ),
+        action: "read the node's messages for the disk's error (`node.log`, or `journalctl -u spacegrid-node`); a node whose log \
+                 failed stops by itself".to_owned(),
     })
 }
 

@@ -130,6 +130,7 @@ pub(crate) fn healthy() -> Observations {
                 status: Some(status(id)),
                 start_failure: None,
                 joined_here: false,
+                is_supervised: true,
                 clock_ahead_ms: Some((0, 1)),
             };
             (id, observed)

@@ -12,6 +12,7 @@ use cli_shared::rolling::millis;
 use cli_shared::tls;
 use data_pump::database::AccessError;
 use data_pump::verify::{DatabaseError, Verifier};
+use grid::time::now_ms;
 use grid::{NodeReport, NodeStatus, health};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -23,7 +24,6 @@ use super::observations::{
 };
 use super::suspended;
 use crate::application::CliApplication;
-use crate::process::recent_errors::now_ms;
 use crate::status::cluster::{self, ClusterStatus};
 use crate::status::jobs::read_local;
 use crate::supervise::start_failure_in;
@@ -133,12 +133,7 @@ pub(crate) async fn gather(
         nodes.retain(|id, _| removed["node_id"] != *id);
     }
     if let Some(data_dir) = context.local_data_dir() {
-        let file = data_dir.read()?;
-        for (id, observed) in &mut nodes {
-            observed.start_failure = start_failure_in(&data_dir.node(*id), "node");
-            let mut known = file.iter().flat_map(|file| &file.nodes);
-            observed.joined_here = known.any(|node| node.id == *id && node.joined.is_some());
-        }
+        add_local_facts(data_dir, &mut nodes)?;
     }
     let statuses: Vec<_> = nodes.values().flat_map(|node| &node.status).collect();
     Ok(Observations {
@@ -156,6 +151,24 @@ pub(crate) async fn gather(
         ignores_grace: false,
         is_for_production: false,
     })
+}
+
+/// What only the data directory of `grid up` records.
+fn add_local_facts(
+    data_dir: &cli_shared::data_dir::DataDir,
+    nodes: &mut BTreeMap<u64, NodeObservation>,
+) -> anyhow::Result<()> {
+    let file = data_dir.read()?;
+    for (id, observed) in nodes {
+        observed.start_failure = start_failure_in(&data_dir.node(*id), "node");
+        let known = file
+            .iter()
+            .flat_map(|file| &file.nodes)
+            .find(|node| node.id == *id);
+        observed.is_supervised = known.is_some();
+        observed.joined_here = known.is_some_and(|node| node.joined.is_some());
+    }
+    Ok(())
 }
 
 /// Computes the grid's health from each node's own report, which a partitioned node cannot send to its peers.

@@ -25,7 +25,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
             let subject = format!("partition {}", replica.partition);
             let post = &replica.post;
             findings.extend(message_mismatch(&subject, post));
-            findings.extend(stuck_messages(&subject, post, status.clock_ms));
+            findings.extend(stuck_messages(&subject, post, status.grid_time_ms()));
             findings.extend(failed_jobs(&subject, post, is_showcase));
         }
     }

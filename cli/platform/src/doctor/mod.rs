@@ -28,6 +28,7 @@ mod placement;
 mod production;
 mod pumps;
 mod replicas;
+mod retirement;
 mod services;
 mod setup;
 pub(crate) mod suspended;
@@ -43,7 +44,11 @@ pub(crate) use observations::{Link, ListedUnit, Observations, UnitListing};
 
 /// Runs all checks, and returns the findings, most severe first.
 pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
+    if let Some(findings) = nodes::before_founding(observed) {
+        return findings;
+    }
     let mut findings = Vec::new();
+    retirement::check(observed, &mut findings);
     nodes::check(observed, &mut findings);
     links::check(observed, &mut findings);
     disks::check(observed, &mut findings);
@@ -99,6 +104,22 @@ mod tests {
     #[test]
     fn a_healthy_grid_has_no_findings() {
         assert_eq!(examine(&healthy()), []);
+    }
+
+    #[test]
+    fn a_grid_that_is_being_founded_gets_no_advice_to_salvage_it() {
+        let mut observed = healthy();
+        observed.nodes.retain(|id, _| *id == 1);
+        let status = fixtures::node(&mut observed, 1);
+        (
+            status.rules_followed,
+            status.rules_known,
+            status.unreachable,
+        ) = (1, 35, vec![2, 3]);
+        status.replicas.clear();
+        let findings = examine(&observed);
+        assert_eq!((findings.len(), findings[0].code), (1, "not_founded"));
+        assert_eq!(findings[0].evidence, ["node 1 cannot reach node 2, node 3"]);
     }
 
     #[test]

@@ -7,10 +7,10 @@ use grid::ClockJump;
 use super::finding::{Finding, Severity};
 use super::observations::{GatewayAnswer, NodeObservation, Observations, node_list};
 use crate::status::cluster::feature_levels;
+use crate::status::keys::KeyStatus;
 
-/// A larger clock skew is a warning, because holds and auctions end by the leader's clock.
+/// A larger clock skew is a warning, because the grid then has fewer clocks to outvote another wrong one.
 const SKEW_WARNING_MS: i64 = 500;
-/// With a larger skew, a leader change visibly shifts those deadlines.
 const SKEW_CRITICAL_MS: i64 = 5_000;
 /// A slower response is too imprecise for measuring clock skew.
 const ROUND_TRIP_MAX_MS: u64 = 400;
@@ -28,9 +28,43 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     findings.extend(clocks(observed));
     findings.extend(clock_jump(observed));
     findings.extend(database_clock(observed));
+    findings.extend(keys(observed));
     findings.extend(versions(observed));
     findings.extend(unfinished_upgrade(observed));
     findings.extend(leaders(observed));
+}
+
+/// All findings, if no node that answers is a member of a grid yet. The other checks would report a lost quorum.
+pub(super) fn before_founding(observed: &Observations) -> Option<Vec<Finding>> {
+    // Older builds report no placement either, but have replicas or a feature level.
+    let is_blank = |status: &grid::NodeStatus| {
+        status.replicas.is_empty()
+            && status.rules_followed == grid_core::entry::LEVEL_FIRST
+            && status.rules_known > status.rules_followed
+    };
+    let waiting: Vec<u64> = observed.statuses().map(|(id, _)| id).collect();
+    if waiting.is_empty()
+        || observed.placement().is_some()
+        || !observed.statuses().all(|(_, status)| is_blank(status))
+    {
+        return None;
+    }
+    let unreached = observed
+        .statuses()
+        .filter(|(_, status)| !status.unreachable.is_empty());
+    let evidence = unreached
+        .map(|(id, status)| format!("node {id} cannot reach {}", node_list(&status.unreachable)));
+    let founding = Finding {
+        code: "not_founded",
+        severity: Severity::Critical,
+        subject: node_list(&waiting),
+        cause: "a node with an empty directory waits until it can found a grid with all of --members, or join one".to_owned(),
+        evidence: evidence.collect(),
+        action: "start the other nodes, and let them reach each other's --raft-listen. If the grid has run before, check \
+                 that --node-dir is the same as then (docs/operating/machines.md)"
+            .to_owned(),
+    };
+    Some([vec![founding], refused(observed)].concat())
 }
 
 /// Critical if any partition has no leader, and otherwise a warning.
@@ -92,8 +126,11 @@ fn unreachable_node(observed: &Observations, id: u64, node: &NodeObservation) ->
                     .to_owned(),
                 evidence,
                 action: format!(
-                    "inspect the process with `ps`; continue it with `kill -CONT`, or kill it so that it \
-                     is restarted (its PID is in node-{id}/node.pid)"
+                    "inspect the process with `ps`; continue it with `kill -CONT`, or kill it so that it is restarted ({})",
+                    match node.is_supervised {
+                        true => format!("its PID is in node-{id}/node.pid"),
+                        false => "under systemd: `systemctl restart spacegrid-node`".to_owned(),
+                    }
                 ),
             })
         }
@@ -110,10 +147,13 @@ fn unreachable_node(observed: &Observations, id: u64, node: &NodeObservation) ->
 fn dead(observed: &Observations, id: u64, cause: &str, mut evidence: Vec<String>) -> Finding {
     let node = observed.nodes.get(&id);
     let start_failure = node.and_then(|node| node.start_failure.as_ref());
-    let again = match node.is_some_and(|node| node.joined_here) {
-        true => format!("`grid node join --node-id {id}`, or `grid up` at its next start"),
-        false => format!(
-            "`grid up` does so automatically; otherwise run its `grid node --node-id {id} …`"
+    let again = match node.map(|node| (node.joined_here, node.is_supervised)) {
+        Some((true, _)) => {
+            format!("`grid node join --node-id {id}`, or `grid up` at its next start")
+        }
+        Some((_, true)) => "`grid up` does so automatically".to_owned(),
+        _ => format!(
+            "on its machine, run `systemctl start spacegrid-node`, or its `grid node --node-id {id} …`"
         ),
     };
     if let Some(reason) = start_failure {
@@ -126,7 +166,8 @@ fn dead(observed: &Observations, id: u64, cause: &str, mut evidence: Vec<String>
         cause: cause.to_owned(),
         evidence,
         action: format!(
-            "start it again: {again}; the end of node-{id}/node.log says why it stopped. If it is gone for good: {}",
+            "start it again: {again}; the end of {} says why it stopped. If it is gone for good: {}",
+            observed.log_of(id),
             replacement(observed, id)
         ),
     }
@@ -192,13 +233,56 @@ fn clocks(observed: &Observations) -> Option<Finding> {
         severity: Severity::critical_if(apart >= SKEW_CRITICAL_MS),
         subject: format!("node {fast} and node {slow}"),
         cause: format!(
-            "their clocks are {apart} ms apart; holds and auctions end by the clock of the leader"
+            "their clocks are {apart} ms apart{}. The grid follows the median, but each machine checks certificates by its own clock",
+            wrong_clocks(observed)
         ),
         evidence: known
             .iter()
             .map(|(id, ahead)| format!("node {id}: {ahead:+} ms against this machine"))
             .collect(),
         action: "run a time service (chrony, systemd-timesyncd) on every node: `timedatectl`"
+            .to_owned(),
+    })
+}
+
+/// Continues a sentence with the nodes whose clocks the grid has outvoted.
+fn wrong_clocks(observed: &Observations) -> String {
+    let wrong = observed.statuses().filter(|(_, status)| {
+        let agreed_ms = status.grid_time_ms();
+        agreed_ms > 0 && status.clock_ms.abs_diff(agreed_ms) >= SKEW_WARNING_MS.unsigned_abs()
+    });
+    match wrong.map(|(id, _)| id).collect::<Vec<_>>().as_slice() {
+        [] => String::new(),
+        nodes => format!(", and that of {} is wrong", node_list(nodes)),
+    }
+}
+
+/// Nodes at different steps of a rotation. They work together, but the rotation is unfinished.
+fn keys(observed: &Observations) -> Option<Finding> {
+    let mut files: BTreeMap<String, BTreeMap<Vec<String>, Vec<u64>>> = BTreeMap::new();
+    for (id, status) in observed.statuses() {
+        for (file, keys) in KeyStatus::of(status).0 {
+            files
+                .entry(file)
+                .or_default()
+                .entry(keys)
+                .or_default()
+                .push(id);
+        }
+    }
+    files.retain(|_, copies| copies.len() > 1);
+    let evidence = files.iter().map(|(file, copies)| {
+        let groups: Vec<String> = copies.values().map(|nodes| node_list(nodes)).collect();
+        format!("{file}: {}", groups.join(" against "))
+    });
+    (!files.is_empty()).then(|| Finding {
+        code: "keys_differ",
+        severity: Severity::Warning,
+        subject: "the grid".to_owned(),
+        cause: "its nodes are at different steps of a key rotation".to_owned(),
+        evidence: evidence.collect(),
+        action: "copy the newest key files to the other machines, and restart those nodes one by one, before the next step \
+                 (docs/operating/secrets.md)"
             .to_owned(),
     })
 }

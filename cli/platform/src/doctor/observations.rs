@@ -40,6 +40,8 @@ pub(crate) struct NodeObservation {
     pub(crate) start_failure: Option<String>,
     /// Whether the node was added to this data directory's grid by `grid node join`.
     pub(crate) joined_here: bool,
+    /// Whether the node is one of this data directory's, which `grid up` runs.
+    pub(crate) is_supervised: bool,
     /// How far its clock is ahead of this machine's, and the round-trip time of the measurement, in milliseconds.
     pub(crate) clock_ahead_ms: Option<(i64, u64)>,
 }
@@ -163,6 +165,14 @@ impl Observations {
         self.nodes
             .iter()
             .filter_map(|(id, node)| Some((*id, node.status.as_ref()?)))
+    }
+
+    /// Where an operator finds a node's log lines.
+    pub(crate) fn log_of(&self, id: u64) -> String {
+        match self.nodes.get(&id).is_some_and(|node| node.is_supervised) {
+            true => format!("node-{id}/node.log"),
+            false => "its log (under systemd: `journalctl -u spacegrid-node`)".to_owned(),
+        }
     }
 
     /// The links of the nodes that answered. Older builds report none.

@@ -1,5 +1,7 @@
 //! The production checklist, docs/operating/production.md, as far as the nodes' statuses show it.
 
+use std::collections::BTreeMap;
+
 use grid::NodeStatus;
 
 use super::finding::{Finding, Severity};
@@ -99,6 +101,16 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
             ..warning(item.code, node_list(&nodes), item.cause, item.action)
         }));
     }
+    let mut risky: BTreeMap<&(String, String), Vec<u64>> = BTreeMap::new();
+    for (status, node) in &known {
+        for setting in &node.risky_settings {
+            risky.entry(setting).or_default().push(status.node_id);
+        }
+    }
+    for ((key, cause), nodes) in risky {
+        let action = format!("remove {key} from the settings, and restart the nodes");
+        findings.push(warning("risky_setting", node_list(&nodes), cause, &action));
+    }
     if !older.is_empty() {
         findings.push(warning(
             "not_checked",
@@ -188,6 +200,11 @@ mod tests {
         let facts = facts.map(|(fact, code)| (ATTACHED_PRODUCTION, json!({fact: true}), code));
         let others = [
             (ATTACHED_PRODUCTION, Value::Null, "not_checked"),
+            (
+                ATTACHED_PRODUCTION,
+                json!({"risky_settings": [["pump.archive", "so"]]}),
+                "risky_setting",
+            ),
             (ATTACHED_PLACEMENT, placement(1, "c"), "too_few_replicas"),
             (ATTACHED_PLACEMENT, placement(3, ""), "no_zones"),
         ];
@@ -214,7 +231,12 @@ mod tests {
     #[test]
     fn the_checklist_page_names_every_finding() {
         let page = include_str!("../../../../docs/operating/production.md");
-        let others = ["not_checked", "too_few_replicas", "no_zones"];
+        let others = [
+            "not_checked",
+            "risky_setting",
+            "too_few_replicas",
+            "no_zones",
+        ];
         let codes = ITEMS.iter().map(|item| item.code);
         for code in codes.chain(RAISED).chain(others) {
             assert!(page.contains(&format!("`{code}`")), "{code}");

@@ -53,7 +53,7 @@ fn stuck(active: &[ActiveWriter]) -> Vec<Finding> {
         (
             WriterErrorKind::ForeignDatabase,
             "the database holds another grid's data",
-            "stop this grid if a restore has replaced it, or else give the nodes another database; a restored grid takes over its old one only by `grid restore`, with or without --backup",
+            "if the URL names two sites' servers, start this site's. Otherwise stop this grid if a restore has replaced it, or give the nodes another database; a restored grid takes over its old one only by `grid restore`, with or without --backup",
         ),
         (
             WriterErrorKind::ResyncNeeded,

@@ -99,7 +99,7 @@ impl Backups {
             Err(error) => return rejected(format!("{place} cannot be used: {error}")),
         }
         let directory = parent.join(
-            jiff::Timestamp::now()
+            grid::time::now_utc()
                 .strftime("%Y%m%dT%H%M%S%.3fZ")
                 .to_string(),
         );

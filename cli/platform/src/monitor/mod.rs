@@ -8,6 +8,8 @@
 //! Nothing here needs a quorum or the database, so a node can show a grid that has lost both. Pulses always flow. The overview is
 //! computed only while a console is open, and once for all consoles of a node.
 
+use grid::time::now_ms;
+
 mod backups;
 mod database_routes;
 mod history;
@@ -37,7 +39,6 @@ use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use crate::application::CliApplication;
-use crate::process::recent_errors::now_ms;
 use crate::recovery::offsite::schedule::Schedule;
 use crate::supervise::DatabaseAddress;
 use backups::Backups;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::OptionFuture;
 use grid::jobs::Job;
+use grid::time::now_ms;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -13,7 +14,6 @@ use super::history::SETTLE_MS;
 use super::pulse::{PERIOD_MS, next_period};
 use super::{Monitor, job_table, topology};
 use crate::doctor::{self, SlowObservations};
-use crate::process::recent_errors::now_ms;
 use crate::status::cluster::ClusterStatus;
 use crate::status::jobs::by_process;
 use crate::status::sizes::fullest_first;

@@ -4,12 +4,13 @@ use std::time::{Duration, Instant};
 
 use gateway::{Activity, Gateway};
 use grid::jobs::JobSpec;
+use grid::time::now_ms;
 use grid::{NodeClient, Router};
 use serde::{Deserialize, Serialize};
 use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
-use crate::process::recent_errors::{self, ErrorLine, now_ms};
+use crate::process::recent_errors::{self, ErrorLine};
 use crate::status::cluster::{ATTACHED_PUMP, AttachedPump};
 
 pub(super) const PERIOD_MS: u64 = 2_000;

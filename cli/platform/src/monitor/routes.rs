@@ -5,11 +5,11 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use gateway::{AdminError, AdminRoutes};
+use grid::time::now_ms;
 use serde_json::{Value, json};
 
 use super::history::HOUR_MS;
 use super::{Monitor, database_routes as database, overview};
-use crate::process::recent_errors::now_ms;
 
 type Shared = State<Arc<Monitor>>;
 

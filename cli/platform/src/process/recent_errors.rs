@@ -40,10 +40,6 @@ impl Visit for ErrorLine {
     }
 }
 
-pub fn now_ms() -> u64 {
-    u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0)
-}
-
 fn bounded(text: &str) -> String {
     let text = plain(text.trim_end());
     text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned()
@@ -66,7 +62,7 @@ struct Collector;
 impl<S: Subscriber> Layer<S> for Collector {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut line = ErrorLine {
-            at_ms: now_ms(),
+            at_ms: grid::time::now_ms(),
             is_error: *event.metadata().level() == Level::ERROR,
             message: String::new(),
             details: String::new(),

@@ -3,6 +3,7 @@
 //! ```text
 //!   DIR/manifest.json    the grid, its placement policy, and each file's size, checksum, index and state hash
 //!   DIR/pN.snap          a consistent snapshot of partition N, at the index in the manifest
+//!   DIR/safeguards.bin   the revocations, and the record of the keys
 //!   DIR/*.key            the grid's secret keys, if this machine has them
 //! ```
 //!
@@ -18,93 +19,25 @@ use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
+use grid::Safeguards;
 use grid::backup::{check_snapshot_as, scan_snapshot};
 use grid::elastic::Policy;
-use grid_core::restore::{is_staging_id, staging_id};
-use grid_core::{PartitionId, SpaceKind};
+use grid_core::restore::staging_id;
+use grid_core::{PartitionId, SpaceKind, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::application::Build;
 use crate::common::time_format::to_jiff;
 use crate::recovery::backup_download::{CopiedFile, copy_all, file_name};
+use crate::recovery::backup_safeguards;
+use crate::recovery::manifest::{BackupFile, MANIFEST, Manifest, read_manifest, unusable};
 use crate::recovery::new_grid::{NewGrid, clean_up, load_state};
 use crate::recovery::outbox_hold::notice;
 use crate::recovery::restore_keys::{self, RestoreKey, TICKET_KEY, write_synced};
-use crate::recovery::salvage::Losses;
+use crate::recovery::safeguards::{Inheritance, RestoredHistory, SafeguardsReport};
+use crate::recovery::salvage::losses::Losses;
 use crate::status::cluster::ClusterStatus;
-
-/// The newest format that this build reads.
-const FORMAT: u32 = 1;
-pub(super) const MANIFEST: &str = "manifest.json";
-
-/// The content of `manifest.json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Manifest {
-    format: u32,
-    /// The grid that was backed up.
-    pub(crate) grid_id: Uuid,
-    pub(crate) partitions: u32,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) no_apps: bool,
-    pub(crate) created_at: String,
-    /// The version of the build that made the backup.
-    pub(crate) version: String,
-    /// The highest that this build supports. Absent before 1.0.0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) feature_level: Option<u16>,
-    /// One file per partition.
-    pub(crate) files: Vec<BackupFile>,
-    /// Whether the backup includes `ticket.key`.
-    pub(crate) ticket_key: bool,
-    /// Leader preferences, dedicated sales and scaling settings. Absent in older backups, and if the grid had none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) policy: Option<Policy>,
-    /// The possible data loss, if the backup was salvaged from surviving nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) salvage: Option<Losses>,
-}
-
-impl Manifest {
-    /// The manifest of a backup that has the ticket key, and is not salvaged.
-    /// A restore reports changes after `began` as lost, so it must not be the end of a long copy.
-    pub(super) fn new(
-        grid_id: Uuid,
-        began: jiff::Timestamp,
-        has_apps: bool,
-        files: Vec<BackupFile>,
-        policy: Option<Policy>,
-    ) -> anyhow::Result<Self> {
-        Ok(Self {
-            format: FORMAT,
-            grid_id,
-            partitions: u32::try_from(files.len())?,
-            no_apps: !has_apps,
-            created_at: began.to_string(),
-            version: grid::program_version().to_owned(),
-            feature_level: Some(processing_unit::LEVEL_NEWEST),
-            files,
-            ticket_key: true,
-            policy: policy.map(portable),
-            salvage: None,
-        })
-    }
-}
-
-/// One partition's file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct BackupFile {
-    pub(crate) partition: u32,
-    /// The file name within the backup directory.
-    pub(crate) file: String,
-    /// The last log index that the snapshot includes.
-    pub(crate) index: u64,
-    pub(crate) bytes: u64,
-    /// The file's checksum, in hexadecimal.
-    pub(crate) blake3: String,
-    /// The running state hash at its index.
-    pub(crate) state_hash: String,
-}
 
 /// The grid that `grid backup restore` creates.
 #[derive(Debug, Args)]
@@ -113,12 +46,15 @@ pub(crate) struct NewGridArgs {
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=16))]
     nodes: u32,
-    /// ID of the new grid, which no grid may have had before [default: random]
+    /// ID of the new grid, which no grid may have had before. Clients then take it for an unrelated grid [default: random]
     #[arg(long, value_name = "UUID")]
     grid_id: Option<Uuid>,
     /// Create a staging copy, which has its own keys, simulates payments and can never affect the original
     #[arg(long, conflicts_with = "grid_id")]
     staging: bool,
+    /// Log everybody out, because the backup lacks later revocations and logouts
+    #[arg(long)]
+    end_logins: bool,
 }
 
 /// The result of a restore.
@@ -140,14 +76,14 @@ pub(crate) struct RestoredBackup {
     pub(crate) dropped_never_lead: Vec<u64>,
     /// The restored files that belong into `pump.earlier_ticket_key_files`.
     pub(crate) earlier_ticket_keys: Vec<PathBuf>,
+    /// The grid's keys that the backup lacks.
+    pub(crate) missing_keys: Vec<&'static str>,
+    /// `None` for a staging copy.
+    pub(crate) safeguards: Option<SafeguardsReport>,
     /// The step that remains before the grid takes payments.
     pub(crate) notice: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) salvage: Option<Losses>,
-}
-
-fn unusable(directory: &Path, why: &str) -> anyhow::Error {
-    Failure::BadInput(format!("the backup in {} {why}", directory.display())).into()
 }
 
 /// How a new backup's files are checked.
@@ -184,7 +120,11 @@ pub(crate) async fn create(
         let policy = read_policy(api)
             .await
             .context("the placement policy cannot be read")?;
-        let began = jiff::Timestamp::now();
+        crate::common::grid_time::learn_from(api).await;
+        let began = grid::time::now_utc();
+        let safeguards = backup_safeguards::fetch(api)
+            .await
+            .context("the revocations cannot be read")?;
         let copies = copy_all(output, api, directory).await?;
         let bar = output.bar(copies.len() as u64, "partitions checked");
         let mut files = Vec::with_capacity(copies.len());
@@ -194,7 +134,7 @@ pub(crate) async fn create(
         }
         let keys = restore_keys::read_all(key_dir)?;
         let manifest = Manifest::new(grid_id, began, cluster.has_apps(), files, policy)?;
-        finish(directory, manifest, &keys)
+        finish(directory, manifest, keys, safeguards.as_ref())
     };
     // An incomplete backup is useless, and may be the reason for a full disk.
     filling.await.inspect_err(|_| clean_up(directory))
@@ -219,27 +159,19 @@ async fn read_policy(api: &Api) -> anyhow::Result<Option<Policy>> {
     }
 }
 
-/// The parts of a policy that apply to another grid. The rest describes the old nodes, their load and their logs.
-fn portable(mut policy: Policy) -> Policy {
-    for reservation in &mut policy.reservations {
-        reservation.pin = None;
-    }
-    Policy {
-        serial: policy.serial,
-        leaders: policy.leaders,
-        reservations: policy.reservations,
-        scaling: policy.scaling,
-        ..Policy::default()
-    }
-}
-
-/// Completes a backup whose snapshots are written: adds the keys, then the manifest.
+/// Completes a backup whose snapshots are written: adds the safeguards and the keys, then the manifest.
 pub(crate) fn finish(
     directory: &Path,
     mut manifest: Manifest,
-    keys: &[RestoreKey],
+    mut keys: Vec<RestoreKey>,
+    safeguards: Option<&Safeguards>,
 ) -> anyhow::Result<Manifest> {
-    restore_keys::write_all(directory, keys)?;
+    if let Some(safeguards) = safeguards {
+        let bytes = backup_safeguards::encode(safeguards, &mut manifest)?;
+        write_synced(&directory.join(backup_safeguards::FILE), &bytes)?;
+        backup_safeguards::keep_own_keys(&mut keys, safeguards);
+    }
+    restore_keys::write_all(directory, &keys)?;
     manifest.ticket_key = keys.iter().any(|(name, _)| *name == TICKET_KEY);
     write_synced(
         &directory.join(MANIFEST),
@@ -296,49 +228,10 @@ pub(crate) fn describe(
     })
 }
 
-fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
-    let text = fs::read(directory.join(MANIFEST)).map_err(|error| {
-        unusable(
-            directory,
-            &format!("has no readable manifest, so it is incomplete: {error}"),
-        )
-    })?;
-    let damaged = |error| unusable(directory, &format!("has a damaged manifest: {error}"));
-    #[derive(Deserialize)]
-    struct Format {
-        format: u32,
-    }
-    let Format { format } = serde_json::from_slice(&text).map_err(damaged)?;
-    if format > FORMAT {
-        let why =
-            format!("has format {format}, this build reads up to {FORMAT}; use a newer build");
-        return Err(unusable(directory, &why));
-    }
-    let manifest: Manifest = serde_json::from_slice(&text).map_err(damaged)?;
-    let is_complete = manifest
-        .files
-        .iter()
-        .map(|file| file.partition)
-        .eq(0..manifest.partitions);
-    if let Some(problem) = manifest
-        .policy
-        .as_ref()
-        .and_then(|policy| policy.scaling.mistake())
-    {
-        return Err(unusable(
-            directory,
-            &format!("has a damaged manifest: {problem}"),
-        ));
-    }
-    if !is_complete {
-        return Err(unusable(directory, "does not have one file per partition"));
-    }
-    Ok(manifest)
-}
-
 /// Checks every snapshot of a backup against the manifest.
 pub(crate) fn verify(build: Build, directory: &Path, output: Output) -> anyhow::Result<Manifest> {
     let manifest = read_manifest(directory)?;
+    backup_safeguards::read(directory, &manifest)?;
     let space = build.select(!manifest.no_apps)?.sql().kind().space();
     let bar = output.bar(manifest.partitions.into(), "partitions checked");
     for file in bar.wrap_iter(manifest.files.iter()) {
@@ -377,9 +270,19 @@ pub(crate) fn restore(
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let mut new = NewGrid::begin(build, context, manifest.partitions, options.nodes, config)?;
-    new.grid_id = options.grid_id.unwrap_or(new.grid_id);
-    if options.staging || is_staging_id(manifest.grid_id.as_u128()) {
-        new.grid_id = staging_id(new.grid_id);
+    new.descend_from(manifest.grid_id, options.staging);
+    if let Some(id) = options.grid_id {
+        new.grid_id = if new.is_staging() { staging_id(id) } else { id };
+    }
+    let keys = restore_keys::read_all(directory)?;
+    if manifest.ticket_key && !keys.iter().any(|(name, _)| *name == TICKET_KEY) {
+        return Err(unusable(directory, "lacks its ticket key"));
+    }
+    let mut inheritance = Inheritance::of_backup(directory, &manifest)?;
+    let mut missing_keys = Vec::new();
+    if !new.is_staging() {
+        missing_keys = inheritance.missing_keys(&keys);
+        inheritance.check_keys(&keys, false)?;
     }
     let space = build.select(!manifest.no_apps)?.sql().kind().space();
     let load = |file: &BackupFile| {
@@ -401,7 +304,7 @@ pub(crate) fn restore(
             state_at = state_at.min(to_jiff(clock));
         }
     }
-    let record = new.record(manifest.grid_id, state_at);
+    let record = new.record(manifest.grid_id, state_at, Timestamp::ZERO);
     let bar = context
         .output
         .bar(manifest.partitions.into(), "partitions restored");
@@ -411,15 +314,16 @@ pub(crate) fn restore(
         new.install_state(&*state)?;
     }
     new.install_copies(directory)?;
-    let (mut policy, mut dropped_never_lead) = (None, Vec::new());
-    if let Some(old) = &manifest.policy {
-        let planted = policy.insert(new.install_policy(old)?);
-        dropped_never_lead.extend(old.leaders.never.difference(&planted.leaders.never));
-    }
-    let keys = restore_keys::read_all(directory)?;
-    if manifest.ticket_key && !keys.iter().any(|(name, _)| *name == TICKET_KEY) {
-        return Err(unusable(directory, "lacks its ticket key"));
-    }
+    let (policy, dropped_never_lead) = new.install_policy(manifest.policy.as_ref())?;
+    let history = RestoredHistory {
+        restore: record,
+        last_entry_at: record.state_at,
+        old_restored_at: Timestamp::ZERO,
+        is_lossless: false,
+    };
+    let safeguards = (!record.is_staging)
+        .then(|| inheritance.install(&new, history, options.end_logins))
+        .transpose()?;
     let keys = super::staging::keys_for(new.grid_id, keys)?;
     restore_keys::write_all(context.data_dir.path(), &keys)?;
     let (grid_id, path) = (new.grid_id, new.path());
@@ -440,6 +344,8 @@ pub(crate) fn restore(
         policy,
         dropped_never_lead,
         earlier_ticket_keys,
+        missing_keys,
+        safeguards,
         notice: notice(grid_id),
         salvage: manifest.salvage,
     })

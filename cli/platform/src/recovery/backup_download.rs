@@ -31,8 +31,8 @@ pub(super) async fn copy_all(
 ) -> anyhow::Result<Vec<CopiedFile>> {
     let mut attempt = 1;
     loop {
-        let (sources, clock_ms) = backup_sources::find(api).await?;
-        let moment = clock_ms + MOMENT_AHEAD_MS;
+        let (sources, now_ms) = backup_sources::find(api).await?;
+        let moment = now_ms + MOMENT_AHEAD_MS;
         // A snapshot's size is known only once it is written, so the total grows.
         let bar = output.bar(0, "bytes copied");
         let mut copies = Vec::new();

@@ -99,8 +99,8 @@ pub(super) async fn find(api: &Api) -> anyhow::Result<(Vec<Source>, u64)> {
             leader: can_relay.then_some(leader.node),
         });
     }
-    let clock_ms = cluster.statuses().map(|status| status.clock_ms).max();
-    Ok((sources, clock_ms.unwrap_or_default()))
+    let now_ms = cluster.statuses().map(grid::NodeStatus::grid_time_ms).max();
+    Ok((sources, now_ms.unwrap_or_default()))
 }
 
 /// The leaders of all partitions, or the first partition without one.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 /// `known` has times at which the old grid still ran. This refuses nothing, because the old clock may have been the wrong one.
 pub(super) fn warn_if_behind(known: impl IntoIterator<Item = Timestamp>) {
-    if let Some(text) = warning(known, Timestamp::now()) {
+    if let Some(text) = warning(known, grid::time::now_utc()) {
         tracing::warn!("{text}");
     }
 }

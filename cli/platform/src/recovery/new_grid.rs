@@ -12,13 +12,13 @@ use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::data_dir::{DataDir, GridFile, NodeEntry, UpLock};
 use cli_shared::failure::Failure;
-use grid::Founding;
 use grid::backup::{
     Planting, founding_holders, plant_partition, plant_policy, plant_snapshot, read_snapshot_as,
     remove_planted,
 };
 use grid::elastic::Policy;
-use grid_core::restore::is_staging_id;
+use grid::{Founding, META, Safeguards};
+use grid_core::restore::{is_staging_id, staging_id, successor_id};
 use grid_core::{Partition, PartitionId, Restore, SpaceKind, Timestamp};
 use uuid::Uuid;
 
@@ -99,19 +99,46 @@ impl NewGrid {
         founding_holders(partition, &ids, self.partitions, self.replicas)
     }
 
-    /// The record for every partition's state, which holds the grid's outward effects.
-    pub(super) fn record(&self, from_grid: Uuid, state_at: jiff::Timestamp) -> Restore {
-        let (now, is_staging) = (
-            timestamp(jiff::Timestamp::now()),
-            is_staging_id(self.grid_id.as_u128()),
-        );
+    /// Makes the grid the successor of another, or its staging copy. A copy's successor is a copy too.
+    pub(super) fn descend_from(&mut self, from_grid: Uuid, is_staging: bool) {
+        self.grid_id = match is_staging || is_staging_id(from_grid.as_u128()) {
+            true => staging_id(self.grid_id),
+            false => successor_id(self.grid_id, from_grid),
+        };
+    }
+
+    pub(super) fn is_staging(&self) -> bool {
+        is_staging_id(self.grid_id.as_u128())
+    }
+
+    /// The record for every partition's state, which holds the grid's outward effects. It follows the restored data, which ends
+    /// at `last_entry_at`, even if this machine's clock is behind.
+    pub(super) fn record(
+        &self,
+        from_grid: Uuid,
+        state_at: jiff::Timestamp,
+        last_entry_at: Timestamp,
+    ) -> Restore {
+        let now = timestamp(grid::time::now_utc()).max(timestamp(state_at).max(last_entry_at) + 1);
         Restore::new(
             self.grid_id,
             from_grid,
             timestamp(state_at),
             now,
-            is_staging,
+            self.is_staging(),
         )
+    }
+
+    /// Installs the meta group's first state. Blocking.
+    pub(super) fn install_safeguards(&self, safeguards: &Safeguards) -> Result<(), Failure> {
+        let holders = self.holders(META);
+        let plant = |node: &u64| {
+            safeguards.plant(&self.data_dir.node(*node), self.grid_id.as_u128(), &holders)
+        };
+        holders
+            .iter()
+            .try_for_each(plant)
+            .map_err(|error| Failure::DataDirectory(error.to_string()))
     }
 
     /// Installs a state on every node that will hold its partition, and returns one of the files. Blocking.
@@ -155,18 +182,26 @@ impl NewGrid {
         Ok(())
     }
 
-    /// Installs the part of another grid's policy that applies to these nodes, and returns that part. Blocking.
-    pub(crate) fn install_policy(&self, old: &Policy) -> anyhow::Result<Policy> {
+    /// Installs the part of another grid's policy that applies to these nodes. Returns that part, and the nodes that it drops from
+    /// `--never-lead`. Blocking.
+    pub(crate) fn install_policy(
+        &self,
+        old: Option<&Policy>,
+    ) -> anyhow::Result<(Option<Policy>, Vec<u64>)> {
+        let Some(old) = old else {
+            return Ok((None, Vec::new()));
+        };
         let mut policy = old.clone();
         let never = &mut policy.leaders.never;
         never.retain(|id| self.nodes.iter().any(|node| node.id == *id));
         if never.len() == self.nodes.len() {
             never.clear();
         }
+        let dropped = old.leaders.never.difference(never).copied().collect();
         for node in &self.nodes {
             plant_policy(&policy, &self.data_dir.node(node.id))?;
         }
-        Ok(policy)
+        Ok((Some(policy), dropped))
     }
 
     /// Writes `grid.json`, which completes the grid.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
 use grid::jobs::JobSpec;
-use grid::{NodeClient, NodeStatus};
+use grid::{NodeClient, NodeStatus, Retirement};
 use grid_core::restore::is_staging_id;
 use serde::Serialize;
 use tokio_util::task::AbortOnDropHandle;
@@ -16,9 +16,7 @@ use crate::status::cluster::ClusterStatus;
 
 const RESTORE_NOTICE: &str = "The restored grid holds its payments, refunds, emails, webhooks, export, scheduled backups and scaling, so that no \
      customer is charged twice. Once the old grid is gone for good, start this one and run `grid outbox release`. \
-     If it takes payments, continue with `grid reconcile status`. \
-     No restore keeps the revocations of users' tokens: repeat `grid token revoke` for any that have not expired. \
-     Services need new tokens";
+     If it takes payments, continue with `grid reconcile status`";
 
 static JOB: JobSpec = JobSpec::internal(
     "restore_hold",
@@ -65,6 +63,7 @@ pub(crate) fn held_partitions<'a>(
 pub(crate) enum Hold {
     Staging,
     Restored,
+    OutOfService,
 }
 
 impl Hold {
@@ -72,12 +71,21 @@ impl Hold {
         if cluster.statuses().any(is_staging) {
             return Some(Self::Staging);
         }
+        if cluster
+            .statuses()
+            .any(|status| !Retirement::of(status).is_serving())
+        {
+            return Some(Self::OutOfService);
+        }
         is_held(cluster.statuses())?.then_some(Self::Restored)
     }
 
     pub(crate) const fn paragraph(self) -> &'static str {
         match self {
             Self::Staging => "This is a staging copy: it simulates payments and sends nothing.\n\n",
+            Self::OutOfService => {
+                "This grid serves nobody, because another site takes over or has done so: see `grid doctor`.\n\n"
+            }
             Self::Restored => {
                 "This restored grid is held: payments, emails, webhooks, the export and backups \
                  wait for `grid outbox release`.\n\n"

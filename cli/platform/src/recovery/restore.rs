@@ -24,20 +24,21 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::rolling::millis;
 use data_pump::archive::{ArchiveExtent, Cut, MessageHistory, RestoreRecord, Target};
-use grid_core::PartitionId;
-use grid_core::restore::{is_staging_id, staging_id};
+use grid_core::{PartitionId, Timestamp};
 use serde::Serialize;
 use uuid::Uuid;
 
 use crate::application::Build;
+use crate::common::time_format::to_jiff;
 use crate::common::to_failure::ToFailure;
 use crate::comparison;
 use crate::recovery::new_grid::{NewGrid, timestamp};
-use crate::recovery::restore_args::RestoreArgs;
+use crate::recovery::restore_args::{Purpose, RestoreArgs};
 use crate::recovery::restore_backup::{BackupReport, BackupSource};
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
 use crate::recovery::restore_partitions::{Job, RestoredPartition, Restorer};
-use crate::recovery::restore_survey::{backup_state, survey, target};
+use crate::recovery::restore_survey::{Survey, backup_state, survey, target};
+use crate::recovery::safeguards::{Inheritance, RestoredHistory, SafeguardsReport};
 use crate::recovery::torn_messages::TornMessages;
 
 /// The result of a restore from the database.
@@ -56,6 +57,12 @@ pub(crate) struct RestoredGrid {
     pub(crate) accepted_data_loss: bool,
     /// The number of entries that the old pump knew of but had not written.
     pub(crate) missing_entries: u64,
+    /// The grid has every write that was acknowledged by this time.
+    pub(crate) complete_until: jiff::Timestamp,
+    /// `None` for a staging copy.
+    pub(crate) safeguards: Option<SafeguardsReport>,
+    /// Nodes of `--never-lead` that the new grid lacks, or needs as leaders.
+    pub(crate) dropped_never_lead: Vec<u64>,
     /// The file names of the secret keys copied from the old grid.
     pub(crate) keys: Vec<&'static str>,
     pub(crate) took_ms: u64,
@@ -66,6 +73,10 @@ pub(crate) struct RestoredGrid {
     pub(crate) backup: Option<BackupReport>,
 }
 
+#[expect(
+    clippy::too_many_lines,
+    reason = "the steps of a restore, in their order"
+)]
 pub(crate) async fn restore(
     build: Build,
     context: &mut Context,
@@ -84,17 +95,29 @@ pub(crate) async fn restore(
     };
     let keys = key_files.read()?;
     let archive_keys = key_files.archive_keys()?;
-    let (extent, missing_data) =
-        survey(build, database_url, options, &archive_keys, &mut backup).await?;
+    let Survey {
+        extent,
+        missing_data,
+        safeguards,
+        complete_at,
+    } = survey(build, database_url, options, &archive_keys, &mut backup).await?;
     // The choice is permanent, so an unreadable database must not fall back to this build's default.
     let has_apps = data_pump::schema::has_apps(database_url).await;
     let has_apps = has_apps.map_err(|error| comparison::database(&error))?;
     let apps = build.select(has_apps.unwrap_or(build.has_apps()))?;
     let config = options.config.as_deref();
     let mut new = NewGrid::begin(build, context, extent.partitions, options.nodes, config)?;
-    if options.staging || is_staging_id(extent.grid_id.as_u128()) {
-        new.grid_id = staging_id(new.grid_id);
+    new.descend_from(extent.grid_id, options.staging);
+    let mut inheritance = backup
+        .as_ref()
+        .map_or_else(|| Ok(Inheritance::default()), BackupSource::inheritance)?;
+    if let Some(archived) = safeguards {
+        inheritance.add_database(archived, options.purpose != Purpose::Restore);
     }
+    if !new.is_staging() {
+        inheritance.check_keys(&keys, options.purpose == Purpose::Rehearsal)?;
+    }
+    let (_, dropped_never_lead) = new.install_policy(inheritance.policy.as_ref())?;
     let keys = super::staging::keys_for(new.grid_id, keys)?;
     if let Some(directory) = &options.backup {
         new.install_copies(directory)?;
@@ -110,9 +133,18 @@ pub(crate) async fn restore(
         restore_partitions(options, &extent, backup.as_ref(), &restorer).await?;
     let torn = TornMessages::list(&restorer, &cut).await?;
     let is_complete = options.until.is_none() && missing_data.is_empty();
-    let state_at = state_time(&partitions, backup.as_ref(), is_complete);
-    let marker = restorer.new.record(extent.grid_id, state_at);
-    restorer.mark(&partitions, marker).await?;
+    let state_at = state_time(&partitions, backup.as_ref(), is_complete)
+        .max(complete_at.map(to_jiff).unwrap_or_default());
+    let history = history(
+        &restorer.new,
+        extent.grid_id,
+        &partitions,
+        (state_at, is_complete),
+    );
+    restorer.mark(&partitions, history.restore).await?;
+    let safeguards = (!history.restore.is_staging)
+        .then(|| inheritance.install(&restorer.new, history, options.end_logins))
+        .transpose()?;
     let continued = options.takes_database();
     let mut record = RestoreRecord {
         by: context.user.to_string(),
@@ -132,19 +164,22 @@ pub(crate) async fn restore(
     };
     let mut report = None;
     if let Some(backup) = backup {
-        report = Some(backup.prepare_takeover(&restorer, continued).await?);
+        report = Some(
+            backup
+                .prepare_takeover(&restorer, continued, dropped_never_lead.clone())
+                .await?,
+        );
         record.indexes = backup.checkpoints;
     }
     if continued {
-        let (mut reader, _bar) = restorer.begin_step("updating the database").await?;
-        let recorded = reader.record_restore(&record).await;
-        recorded.map_err(ToFailure::failure)?;
-        reader.close().await;
+        take_database(&restorer, &record).await?;
     }
-    write_all(context.data_dir.path(), &keys)?;
     let new = Arc::into_inner(restorer.new).context("a partition is still being restored")?;
     let (grid_id, data_dir) = (new.grid_id, new.path());
-    new.finish(apps.sql().has_apps())?;
+    if options.purpose != Purpose::Rehearsal {
+        write_all(&data_dir, &keys)?;
+        new.finish(apps.sql().has_apps())?;
+    }
     check_clock(&extent, &partitions);
     Ok(RestoredGrid {
         grid_id,
@@ -155,12 +190,48 @@ pub(crate) async fn restore(
         continued,
         accepted_data_loss: !missing_data.is_empty(),
         missing_entries: missing_data.known_entries,
+        complete_until: state_at,
+        safeguards,
+        dropped_never_lead,
         keys: keys.into_iter().map(|(name, _)| name).collect(),
         took_ms: millis(started.elapsed()),
         partitions,
         torn,
         backup: report,
     })
+}
+
+async fn take_database(restorer: &Restorer, record: &RestoreRecord) -> Result<(), Failure> {
+    let (mut reader, _bar) = restorer.begin_step("updating the database").await?;
+    reader
+        .record_restore(record)
+        .await
+        .map_err(ToFailure::failure)?;
+    reader.close().await;
+    Ok(())
+}
+
+fn history(
+    new: &NewGrid,
+    from_grid: Uuid,
+    partitions: &[RestoredPartition],
+    (state_at, is_lossless): (jiff::Timestamp, bool),
+) -> RestoredHistory {
+    let last_entry_at = partitions
+        .iter()
+        .map(|one| timestamp(one.at))
+        .max()
+        .unwrap_or_default();
+    let earlier = partitions.iter().filter_map(|one| one.earlier_restore);
+    RestoredHistory {
+        restore: new.record(from_grid, state_at, last_entry_at),
+        last_entry_at,
+        old_restored_at: earlier
+            .map(|restore| restore.restored_at)
+            .max()
+            .unwrap_or(Timestamp::ZERO),
+        is_lossless,
+    }
 }
 
 fn check_clock(extent: &ArchiveExtent, partitions: &[RestoredPartition]) {

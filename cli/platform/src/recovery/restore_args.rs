@@ -42,10 +42,60 @@ pub(crate) struct RestoreArgs {
     /// The old grid's ticket.key, if you restore without the other keys
     #[arg(long, value_name = "FILE")]
     pub(super) ticket_key: Option<PathBuf>,
+    /// Log everybody out, because a source that is not current lacks later revocations and logouts
+    #[arg(long)]
+    pub(crate) end_logins: bool,
+    #[arg(skip)]
+    pub(super) purpose: Purpose,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    #[default]
+    Restore,
+    /// The takeover by a second site, which has made sure that the old one is gone.
+    Promotion,
+    /// The same steps, but the database is only read, and the grid is deleted.
+    Rehearsal,
+}
+
+/// The grid that a second site runs.
+#[derive(Debug, Args)]
+pub(crate) struct SiteArgs {
+    /// URL of this site's PostgreSQL server, the old site's replica (or set DATABASE_URL)
+    #[arg(long, value_name = "URL")]
+    pub(crate) database_url: Option<String>,
+    /// Directory with this site's copies of the grid's ticket.key, identity.key and audit.key
+    #[arg(long, value_name = "DIR")]
+    keys: PathBuf,
+    /// Number of nodes in the new grid; further nodes can join it with empty directories
+    #[arg(long, value_name = "N", default_value_t = 3,
+        value_parser = clap::value_parser!(u32).range(1..=16))]
+    nodes: u32,
+    /// Configuration file of the new grid, which sets its replica count
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
 }
 
 impl RestoreArgs {
+    pub(crate) fn of_site(site: &SiteArgs, purpose: Purpose) -> Self {
+        Self {
+            database_url: None,
+            backup: None,
+            nodes: site.nodes,
+            config: site.config.clone(),
+            until: None,
+            staging: false,
+            accept_data_loss: true,
+            keep_all: false,
+            keys: Some(site.keys.clone()),
+            ticket_key: None,
+            end_logins: false,
+            purpose,
+        }
+    }
+
     pub(super) fn takes_database(&self) -> bool {
-        self.until.is_none() && !self.staging
+        self.until.is_none() && !self.staging && self.purpose != Purpose::Rehearsal
     }
 }

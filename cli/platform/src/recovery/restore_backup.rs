@@ -25,8 +25,10 @@ use serde::Serialize;
 
 use crate::application::Build;
 use crate::common::to_failure::ToFailure;
-use crate::recovery::backup::{self, Manifest};
+use crate::recovery::backup;
+use crate::recovery::manifest::Manifest;
 use crate::recovery::restore_partitions::{BackupState, LeftOutEntries, Restorer};
+use crate::recovery::safeguards::Inheritance;
 
 /// A verified backup, and the partitions that are restored from it.
 pub(super) struct BackupSource {
@@ -84,6 +86,15 @@ impl BackupSource {
         self.manifest.ticket_key.then(|| self.directory.clone())
     }
 
+    pub(super) fn inheritance(&self) -> Result<Inheritance, Failure> {
+        Inheritance::of_backup(&self.directory, &self.manifest)
+    }
+
+    /// Whether changes that the database has are left out.
+    pub(super) fn rolls_back(&self) -> bool {
+        self.states.values().any(|state| state.left_out.is_some())
+    }
+
     pub(super) fn created_at(&self) -> Option<jiff::Timestamp> {
         self.manifest.created_at.parse().ok()
     }
@@ -139,18 +150,14 @@ impl BackupSource {
         Ok(extent)
     }
 
-    /// Installs the placement policy, and requests the refills. This precedes the takeover, so that no crash leaves the new grid
+    /// Requests the refills. This precedes the takeover, so that no crash leaves the new grid
     /// with outdated tables and no request.
     pub(super) async fn prepare_takeover(
         &self,
         restorer: &Restorer,
         takes_database: bool,
+        dropped_never_lead: Vec<u64>,
     ) -> anyhow::Result<BackupReport> {
-        let mut dropped_never_lead = Vec::new();
-        if let Some(old) = &self.manifest.policy {
-            let planted = restorer.new.install_policy(old)?;
-            dropped_never_lead.extend(old.leaders.never.difference(&planted.leaders.never));
-        }
         let positions = self.manifest.files.iter().zip(self.checkpoints.values());
         let gaps: Vec<Gap> = positions
             .filter(|(file, checkpoint)| file.index > **checkpoint)
@@ -232,12 +239,6 @@ impl BackupReport {
             let _ = writeln!(
                 text,
                 "partition {partition} goes back to the backup: the database is newer, but its log archive is off or incomplete"
-            );
-        }
-        for node in &self.dropped_never_lead {
-            let _ = writeln!(
-                text,
-                "--never-lead {node} is dropped: set it again once all nodes have joined"
             );
         }
         text

@@ -14,8 +14,9 @@ use crate::security::keys::read_archive_keys;
 
 /// The key that signs ticket codes. Every grid has one.
 pub(crate) const TICKET_KEY: &str = "ticket.key";
+pub(super) const AUDIT_KEY: &str = "audit.key";
 /// The names of all key files in a data directory or backup.
-pub(super) const FILES: [&str; 3] = [TICKET_KEY, "identity.key", "audit.key"];
+pub(super) const FILES: [&str; 3] = [TICKET_KEY, "identity.key", AUDIT_KEY];
 
 /// A key file's name and content.
 pub(crate) type RestoreKey = (&'static str, Vec<u8>);

@@ -46,6 +46,9 @@ pub(crate) struct RestoredPartition {
     /// Archived entities that neither the database nor the backup has.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) lost_entities: Vec<Uuid>,
+    /// The restore that created the old grid, if one did.
+    #[serde(skip)]
+    pub(super) earlier_restore: Option<Restore>,
     /// The installed state, on one of its nodes.
     #[serde(skip)]
     snapshot: PathBuf,
@@ -237,6 +240,7 @@ impl Restorer {
             to_jiff(state.clock()),
             state.hash().to_string(),
         );
+        let earlier_restore = state.post().outbox().restore();
         let mut proven_index = rebuilt.proven_index;
         if let Some(first) = &job.first_pass {
             // The running hash of a later entry also proves the entries before it.
@@ -271,6 +275,7 @@ impl Restorer {
             block_bytes: rebuilt.progress.block_bytes,
             left_out,
             lost_entities,
+            earlier_restore,
             snapshot: planting.await??,
             took_ms: millis(started.elapsed()) + job.first_pass.map_or(0, |first| first.took_ms),
         };

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use cli_shared::failure::Failure;
 use data_pump::archive::{
-    ArchiveError, ArchiveExtent, ArchiveKey, ArchiveReader, PartitionExtent, PartitionReadiness,
-    Target,
+    ArchiveError, ArchiveExtent, ArchiveKey, ArchiveReader, ArchivedSafeguards, PartitionExtent,
+    PartitionReadiness, Target,
 };
 use grid_core::PartitionId;
 
 use crate::application::Build;
 use crate::common::to_failure::ToFailure;
 use crate::recovery::new_grid::timestamp;
-use crate::recovery::restore_args::RestoreArgs;
+use crate::recovery::restore_args::{Purpose, RestoreArgs};
 use crate::recovery::restore_backup::{BackupSource, database_failure};
 use crate::recovery::restore_partitions::BackupState;
 
@@ -21,7 +21,7 @@ const RECONNECT_WAIT: Duration = Duration::from_secs(10);
 
 /// The data that may be missing from the database, according to its own records.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct MissingData {
+pub(crate) struct MissingData {
     /// The number of partitions that were not shut down cleanly.
     partitions: usize,
     /// The number of entries that the pump knew of but had not written.
@@ -71,7 +71,7 @@ fn time(ms: i64) -> String {
 }
 
 /// Checks that every partition can be rebuilt up to the tables' checkpoint, and reports the data that would still be missing.
-fn assess(extent: &ArchiveExtent) -> Result<MissingData, Failure> {
+pub(crate) fn assess(extent: &ArchiveExtent) -> Result<MissingData, Failure> {
     let mut missing_data = MissingData::default();
     for partition in (0..extent.partitions).map(PartitionId) {
         let Some(found) = extent
@@ -171,6 +171,15 @@ fn check_until(extent: &ArchiveExtent, until: jiff::Timestamp) -> Result<(), Fai
     }
 }
 
+/// What the database has for a restore.
+pub(super) struct Survey {
+    pub(super) extent: ArchiveExtent,
+    pub(super) missing_data: MissingData,
+    pub(super) safeguards: Option<ArchivedSafeguards>,
+    /// The archive has every write that was acknowledged by this time.
+    pub(super) complete_at: Option<grid_core::Timestamp>,
+}
+
 /// Finds how far the restore reaches, and checks that it has the keys and the operator's consent. Changes nothing.
 pub(super) async fn survey(
     build: Build,
@@ -178,7 +187,7 @@ pub(super) async fn survey(
     options: &RestoreArgs,
     archive_keys: &[ArchiveKey],
     backup: &mut Option<BackupSource>,
-) -> Result<(ArchiveExtent, MissingData), Failure> {
+) -> Result<Survey, Failure> {
     let connecting = ArchiveReader::connect(build.apps.sql(), database_url, archive_keys.to_vec());
     let mut reader = connecting.await.map_err(|error| match options.backup {
         Some(_) => database_failure(error),
@@ -187,17 +196,28 @@ pub(super) async fn survey(
     if options.takes_database() {
         reader.wait_for_pumps().await.map_err(ToFailure::failure)?;
     }
+    // Before the extent, which must not be older than the heartbeat.
+    let safeguards = reader.safeguards().await.map_err(ToFailure::failure)?;
     let extent = match backup.as_mut() {
         Some(backup) => backup.combine(&mut reader).await?,
         None => reader.extent().await.map_err(ToFailure::failure)?,
     };
-    let missing_data = match options.until {
+    let mut missing_data = match options.until {
         Some(until) => {
             check_until(&extent, until)?;
             MissingData::default()
         }
         None => assess(&extent)?,
     };
+    let is_whole_archive =
+        options.until.is_none() && backup.as_ref().is_none_or(|backup| !backup.rolls_back());
+    let heartbeat = safeguards.as_ref().map(|found| &found.heartbeat);
+    let heartbeat =
+        heartbeat.filter(|heartbeat| is_whole_archive && heartbeat.grid_id == extent.grid_id);
+    if heartbeat.is_some_and(|heartbeat| heartbeat.is_handed_over) {
+        missing_data = MissingData::default();
+    }
+    let complete_at = heartbeat.and_then(|heartbeat| heartbeat.complete_at);
     missing_data.check(options.accept_data_loss || options.staging)?;
     if options.takes_database() {
         reader
@@ -215,14 +235,19 @@ pub(super) async fn survey(
             error => error.failure(),
         })?;
     }
-    if options.takes_database() && !missing_data.is_empty() {
+    if options.takes_database() && options.purpose == Purpose::Restore && !missing_data.is_empty() {
         // To the database, a grid that is cut off looks like one that was killed, until it reconnects.
         tokio::time::sleep(RECONNECT_WAIT).await;
         let stopped = reader.check_stopped(extent.grid_id).await;
         stopped.map_err(ToFailure::failure)?;
     }
     reader.close().await;
-    Ok((extent, missing_data))
+    Ok(Survey {
+        extent,
+        missing_data,
+        safeguards,
+        complete_at,
+    })
 }
 
 pub(super) fn backup_state(

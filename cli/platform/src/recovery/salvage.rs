@@ -3,7 +3,7 @@
 //! Each partition comes from the survivor with the most complete log. Unlike in a normal backup, the partitions are not from the
 //! same point in time, so the possible [`Losses`] are shown before the backup is completed, and kept in its manifest.
 
-mod losses;
+pub(super) mod losses;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,18 +11,20 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
-use grid::NodeRecord;
 use grid::backup::read_snapshot_as;
 use grid::elastic::Policy;
 use grid::salvage::{SalvageError, Survivor, empty_partition, write_snapshot};
+use grid::{META, NodeRecord, Safeguards};
 use grid_core::{Partition, PartitionId, SpaceKind};
 use uuid::Uuid;
 
 use crate::application::Build;
-use crate::recovery::backup::{self, BackupFile, Manifest};
+use crate::recovery::backup;
 use crate::recovery::backup_download::file_name;
+use crate::recovery::manifest::{BackupFile, Manifest};
 use crate::recovery::new_grid::clean_up;
 use crate::recovery::restore_keys::{RestoreKey, TICKET_KEY, private_file};
+use crate::recovery::{backup_safeguards, safeguards};
 pub(crate) use losses::Losses;
 use losses::{MessageCounters, Origin, Source};
 
@@ -47,6 +49,7 @@ pub(crate) struct Draft {
     files: Vec<BackupFile>,
     keys: Vec<RestoreKey>,
     policy: Option<Policy>,
+    safeguards: Option<Safeguards>,
     pub(crate) losses: Losses,
     is_finished: bool,
 }
@@ -78,6 +81,7 @@ impl Draft {
             losses: Losses::default(),
             keys: options.keys,
             policy: None,
+            safeguards: None,
             is_finished: false,
         };
         let survivors = open_all(apps.kind().space(), &node_dirs, &scratch)?;
@@ -88,7 +92,7 @@ impl Draft {
             .map(|path| Fallback::open(build, path, draft.grid_id, output))
             .transpose()?;
         draft.note_inputs(&survivors);
-        draft.find_policy(&survivors, fallback.as_ref());
+        draft.find_safeguards(&survivors, fallback.as_ref())?;
         let mut exchanges = MessageCounters::new(record.map.partitions);
         let bar = output.bar(record.map.partitions.into(), "partitions");
         for partition in bar.wrap_iter(0..record.map.partitions).map(PartitionId) {
@@ -119,19 +123,37 @@ impl Draft {
         }
     }
 
-    /// Takes the newest placement policy of any survivor or the fallback backup.
-    fn find_policy(&mut self, survivors: &[Survivor], fallback: Option<&Fallback>) {
-        let mut found = Vec::from_iter(fallback.and_then(|backup| backup.manifest.policy.clone()));
+    /// Takes the newest placement policy and record of keys, and all revocations, of the survivors and the fallback backup.
+    fn find_safeguards(
+        &mut self,
+        survivors: &[Survivor],
+        fallback: Option<&Fallback>,
+    ) -> Result<(), Failure> {
+        let mut policies =
+            Vec::from_iter(fallback.and_then(|backup| backup.manifest.policy.clone()));
+        if let Some(backup) = fallback {
+            self.safeguards = backup_safeguards::read(&backup.directory, &backup.manifest)?;
+        }
+        let mut survivors: Vec<&Survivor> = survivors.iter().collect();
+        survivors.sort_by_key(|survivor| survivor.position(META));
         for survivor in survivors {
-            match survivor.policy() {
-                Ok(policy) => found.extend(policy),
-                Err(error) => self.losses.notes.push(format!(
-                    "The placement policy on node {} is unusable: {error}",
-                    survivor.record().node_id
-                )),
+            let mut read = || {
+                let Some(mut found) = survivor.safeguards()? else {
+                    return Ok(());
+                };
+                safeguards::merge(&mut found, &self.safeguards.take().unwrap_or_default());
+                policies.extend(self.safeguards.insert(found).policy()?);
+                anyhow::Ok(())
+            };
+            if let Err(error) = read() {
+                let node = survivor.record().node_id;
+                self.losses.notes.push(format!(
+                    "The placement policy or the revocations on node {node} are unusable: {error}"
+                ));
             }
         }
-        self.policy = found.into_iter().max_by_key(|policy| policy.serial);
+        self.policy = policies.into_iter().max_by_key(|policy| policy.serial);
+        Ok(())
     }
 
     /// The most complete usable replica; failing that, the fallback backup; failing that, an empty partition.
@@ -189,13 +211,18 @@ impl Draft {
     pub(crate) fn finish(mut self) -> anyhow::Result<Manifest> {
         let mut manifest = Manifest::new(
             self.grid_id,
-            jiff::Timestamp::now(),
+            grid::time::now_utc(),
             self.apps.has_apps(),
             std::mem::take(&mut self.files),
             self.policy.take(),
         )?;
         manifest.salvage = Some(std::mem::take(&mut self.losses));
-        let manifest = backup::finish(&self.directory, manifest, &self.keys)?;
+        let manifest = backup::finish(
+            &self.directory,
+            manifest,
+            std::mem::take(&mut self.keys),
+            self.safeguards.as_ref(),
+        )?;
         self.is_finished = true;
         Ok(manifest)
     }

@@ -24,7 +24,10 @@ use super::entries::Entries;
 /// The timeout for the next chunk of a response. The node may have to load a snapshot first.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum number of times that a truncated response is resumed.
-const RESUMPTIONS_MAX: u32 = 5;
+const RESUMPTIONS_MAX: u32 = 7;
+/// The pause before the first resumption, which then doubles. A node that has just started may be behind the database, and
+/// stops each response until it has caught up.
+const FIRST_RESUMPTION_PAUSE: Duration = Duration::from_millis(50);
 /// The maximum length of a response line. Even an event with all its seats is far shorter.
 const LINE_BYTES_MAX: usize = 64 << 20;
 
@@ -235,7 +238,10 @@ impl LogReader {
         entries: &mut Entries<'_>,
     ) -> anyhow::Result<()> {
         let mut why = String::new();
-        for _ in 0..=RESUMPTIONS_MAX {
+        for attempt in 0..=RESUMPTIONS_MAX {
+            if let Some(doublings) = attempt.checked_sub(1) {
+                tokio::time::sleep(FIRST_RESUMPTION_PAUSE * (1 << doublings)).await;
+            }
             match self.read_response(api, id, bar, entries).await {
                 Interruption::Final(outcome) => return outcome,
                 Interruption::Resumable(reason) => {

@@ -13,7 +13,6 @@ use data_pump::archive::ArchiveKey;
 use data_pump::audit::{AuditKey, AuditPublicKey};
 use gateway::{IdentityKey, IdentityPublicKey, TokenSpec};
 use grid_config::{KeyRing, PumpSettings};
-use jiff::Timestamp;
 
 use crate::security::certs::Certificates;
 
@@ -130,22 +129,21 @@ pub fn signer_of(key: IdentityKey) -> Signer {
         let order = TokenSpec {
             user,
             roles: &roles,
-            issued_at_s: now_s(),
+            issued_at_s: grid::time::now_s(),
             life_s: TOKEN_LIFE_S,
         };
         key.issue(&order).ok()
     })
 }
 
-/// The system's clock, in seconds since the Unix epoch.
-pub(crate) fn now_s() -> u64 {
-    u64::try_from(Timestamp::now().as_second()).unwrap_or(0)
-}
-
 /// Reads the key that signs the grid's own tokens from a file.
 pub fn read_identity_key(path: &Path) -> anyhow::Result<IdentityKey> {
+    Ok(IdentityKey::from_ring(&read_identity_ring(path)?))
+}
+
+pub(crate) fn read_identity_ring(path: &Path) -> Result<KeyRing, Failure> {
     private_file::warn_if_world_accessible(path);
-    Ok(IdentityKey::from_ring(&parse_key_ring(path, "identity")?))
+    parse_key_ring(path, "identity")
 }
 
 /// Reads the public key that verifies the grid's own tokens from a file.

@@ -3,4 +3,5 @@
 pub(crate) mod audit_log;
 pub(crate) mod certs;
 pub mod keys;
+pub(crate) mod reloads;
 pub(crate) mod secret_argument;

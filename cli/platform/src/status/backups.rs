@@ -1,10 +1,9 @@
 //! The backup schedule in a node's status. Nodes read each other's, to agree on who takes the backups and on the newest one.
 
+use grid::time::now_ms;
 use grid::{NodeClient, NodeStatus};
 use metrics::gauge;
 use serde::{Deserialize, Serialize};
-
-use crate::process::recent_errors::now_ms;
 
 pub(crate) const ATTACHED_BACKUP: &str = "backup";
 
@@ -40,6 +39,9 @@ pub(crate) struct NewestBackup {
     /// Relative to the destination.
     pub(crate) folder: String,
     pub(crate) bytes: u64,
+    /// A hash of its key files.
+    #[serde(default)]
+    pub(crate) keys: String,
 }
 
 impl BackupStatus {

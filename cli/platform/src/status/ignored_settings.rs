@@ -246,7 +246,7 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
 const READ_WITHOUT_THEIR_SECTION: [&str; 2] = ["mail.pages_url", "mail.texts_dir"];
 
 /// The keys whose value is not the default.
-fn changed_keys(settings: &Value, defaults: &Value) -> Vec<String> {
+pub(super) fn changed_keys(settings: &Value, defaults: &Value) -> Vec<String> {
     fn collect(key: &str, value: &Value, default: &Value, keys: &mut Vec<String>) {
         match value.as_object() {
             Some(fields) => {

@@ -16,6 +16,8 @@ pub(crate) struct ProductionStatus {
     /// Never in a grid without the applications, like `lacks_mail_server`.
     pub(crate) lacks_payment_provider: bool,
     pub(crate) lacks_mail_server: bool,
+    /// Each key, with its value and the consequence.
+    pub(crate) risky_settings: Vec<(String, String)>,
 }
 
 impl ProductionStatus {
@@ -30,6 +32,7 @@ impl ProductionStatus {
             is_showcase: settings.gateway.house.showcase_url.is_some(),
             lacks_payment_provider: has_apps && !has_provider,
             lacks_mail_server: has_apps && settings.mail.server_url.is_none(),
+            risky_settings: super::risky_settings::find(settings),
         }
     }
 

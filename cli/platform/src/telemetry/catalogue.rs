@@ -118,7 +118,10 @@ pub(super) const SECTIONS: &[Section] = &[
         on_standalone_gateways: false,
         metrics: metrics! {
             Gauge Count grid_space_entries [each partition space] "stored entries, with expired ones that are not removed yet"
+            Gauge Count grid_space_waiting_entries [each partition space] "entries that any take can get: a queue's depth"
+            Gauge Count grid_space_delayed_entries [each partition space] "entries whose delay has not ended"
             Gauge Count grid_space_leased_entries [each partition space] "entries that are taken under a lease"
+            Gauge Count grid_space_dead_entries [each partition space] "jobs that have used up their attempts"
             Gauge Bytes grid_space_bytes [each partition space] "logical size of the space"
             Gauge Bytes grid_space_budget_bytes [each partition space] "the limit of `grid_space_bytes`, which `grid space limits` sets"
             Gauge Count grid_space_unfilled_indexes [each partition space] "new indexes that are not usable yet"
@@ -291,6 +294,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count gateway_cache_hits_total [] "queries with `read=stale` that the gateway answered from its cache"
             Counter Count gateway_captchas_total [outcome: passed failed unverified] +apps "CAPTCHA responses of new guests; `unverified` while the provider gives no verdict"
             Counter Count gateway_direct_reads_total [] "`space_read` messages that took the short path to a leader on the same node; none do while tracing is on"
+            Counter Count gateway_follower_reads_total [] "reads of entries that a follower on the same node answered, after its leader had confirmed its state"
             Counter Count grid_spans_total [outcome: exported dropped] "spans of traced requests, by whether the collector accepted them"
             Counter Count gateway_deliveries_total [] "events delivered, counted per subscriber"
             Gauge Count gateway_waiting_events [] "events queued for slow clients"

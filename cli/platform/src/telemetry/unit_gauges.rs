@@ -46,7 +46,10 @@ fn publish_space(partition: PartitionId, status: &UnitStatus) {
     let set = |name: &'static str, value: u64| gauge!(name, &labels).set(value as f64);
     let indexes = || status.indexes.values();
     set("grid_space_entries", status.entities);
+    set("grid_space_waiting_entries", status.waiting);
+    set("grid_space_delayed_entries", status.delayed);
     set("grid_space_leased_entries", status.leased);
+    set("grid_space_dead_entries", status.dead);
     set("grid_space_bytes", status.bytes);
     set("grid_space_budget_bytes", status.limits.unit_bytes());
     set(

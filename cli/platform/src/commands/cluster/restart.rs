@@ -24,6 +24,12 @@ pub(crate) struct RestartArgs {
 }
 
 pub(crate) async fn run(context: &Context, args: RestartArgs) -> anyhow::Result<()> {
+    if context.local_data_dir().is_none() && context.data_dir.read()?.is_none() {
+        let text = "`grid restart` restarts only the nodes of a `grid up` on this machine: name its directory with --data-dir. \
+                    Otherwise run `systemctl restart spacegrid-node` on one machine after the other, and wait each time until \
+                    `/ready?replicas` answers 200 on all (docs/operating/upgrading.md)";
+        return Err(Failure::Usage(text.to_owned()).into());
+    }
     let grid = context.grid_file()?;
     let nodes: Vec<&NodeEntry> = match args.node {
         Some(wanted) => {

@@ -56,6 +56,13 @@ pub(crate) async fn run(build: Build, context: &Context, args: DoctorArgs) -> an
 fn text(report: &Report) -> String {
     // The state covers only nodes and replicas.
     let mut text = match report.state {
+        _ if report
+            .findings
+            .iter()
+            .any(|one| matches!(one.code, "grid_retired" | "grid_paused")) =>
+        {
+            "the grid is out of service\n".to_owned()
+        }
         HealthState::Healthy if !report.ok => "the grid serves, but needs attention\n".to_owned(),
         state => format!("the grid is {state}\n"),
     };

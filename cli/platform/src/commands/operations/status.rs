@@ -232,10 +232,11 @@ fn text(document: &Document) -> String {
         partitions.add_row(partition_row(cluster, database, health));
     }
     let hold = document.hold.map_or("", Hold::paragraph);
-    let mut text = format!(
-        "the grid is {}\n\n{hold}{nodes}\n\n{partitions}\n\n",
-        document.state
-    );
+    let state = match document.hold {
+        Some(Hold::OutOfService) => "out of service".to_owned(),
+        _ => document.state.to_string(),
+    };
+    let mut text = format!("the grid is {state}\n\n{hold}{nodes}\n\n{partitions}\n\n");
     // This part quotes text from other processes, so its control characters are escaped. Only the tables have colours.
     let mut rest = String::new();
     if 2 * cluster.statuses().count() <= cluster.nodes.len() {

@@ -1,5 +1,5 @@
 //! `grid token`: issues tokens signed with the grid's identity key, for operators without an identity provider, for scripts, and
-//! for services. It also revokes tokens of any issuer.
+//! for services. It also revokes tokens of any issuer, and lists the revocations.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -8,14 +8,17 @@ use clap::{Args, Subcommand};
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use cli_shared::output::table;
 use gateway::TokenSpec;
 use gateway::auth::unit_roles::is_unit_role;
+use grid::time::now_s;
 use grid_config::IdentitySettings;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::application::Build;
-use crate::security::keys::{Keys as _, now_s, read_identity_key};
+use crate::security::keys::{Keys as _, read_identity_key};
 
 const ROLES: [&str; 9] = [
     "user", "service", "buyer", "bidder", "host", "manager", "admin", "cashier", "steward",
@@ -32,6 +35,8 @@ pub(crate) enum TokenCommand {
     Issue(IssueArgs),
     /// Reject all tokens issued so far to the user or service given by --user, and close their connections
     Revoke,
+    /// List the revocations whose tokens may not have expired yet; with --user, only that user's
+    Revocations,
 }
 
 /// `grid token issue`
@@ -81,16 +86,66 @@ pub(crate) async fn run(
     context: &Context,
     command: TokenCommand,
 ) -> anyhow::Result<()> {
-    let user = context
-        .named_user
-        .ok_or_else(|| Failure::Usage("name the token's user with --user".to_owned()))?;
+    let user = || {
+        context
+            .named_user
+            .ok_or_else(|| Failure::Usage("name the token's user with --user".to_owned()))
+    };
     match command {
         TokenCommand::Issue(args) => {
+            let user = user()?;
             Box::pin(check_lifetime(build, context, &args)).await?;
             issue(context, user, &args)
         }
-        TokenCommand::Revoke => Box::pin(revoke(context, user)).await,
+        TokenCommand::Revoke => Box::pin(revoke(context, user()?)).await,
+        TokenCommand::Revocations => Box::pin(list_revocations(context)).await,
     }
+}
+
+#[derive(Deserialize, Serialize)]
+struct RevocationList {
+    revocations: Vec<Revocation>,
+    all_issued_before: Option<String>,
+    services_issued_before: Option<String>,
+}
+
+#[derive(Deserialize, Serialize)]
+struct Revocation {
+    /// A user, a service or an account's session.
+    subject: Uuid,
+    issued_before: String,
+    kept_until: String,
+}
+
+async fn list_revocations(context: &Context) -> anyhow::Result<()> {
+    let mut list: RevocationList = context.api()?.get("/admin/v1/revocations").await?;
+    list.revocations
+        .retain(|one| context.named_user.is_none_or(|user| user == one.subject));
+    context.output.result(&list, || {
+        let mut rows = table([
+            "user, service or session",
+            "tokens issued before",
+            "kept until",
+        ]);
+        for (who, before) in [
+            ("everybody", &list.all_issued_before),
+            ("all services", &list.services_issued_before),
+        ] {
+            rows.add_rows(before.iter().map(|before| [who, before, ""]));
+        }
+        rows.add_rows(list.revocations.iter().map(|one| {
+            [
+                one.subject.to_string(),
+                one.issued_before.clone(),
+                one.kept_until.clone(),
+            ]
+        }));
+        if rows.is_empty() {
+            "no token is revoked".to_owned()
+        } else {
+            rows.to_string()
+        }
+    })
 }
 
 async fn revoke(context: &Context, user: Uuid) -> anyhow::Result<()> {

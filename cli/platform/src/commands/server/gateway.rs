@@ -16,7 +16,7 @@ use cli_shared::failure::Failure;
 use data_pump::pump::StatsReporter;
 use gateway::auth::unit_claims::UnitClaimSettings;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
-use grid::{ConnectError, ConnectOptions, GridConnection, KeyOperation, RoutingClient};
+use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
 use grid_config::{IdentityMode, KeyRing, Settings, is_gateway_url};
 use processing_unit::Platform;
 use serde_json::json;
@@ -24,9 +24,10 @@ use uuid::Uuid;
 
 use super::extension::ServerKind;
 use super::gateway_tls;
+use super::key_watch::{KeyWatch, Process};
 use super::node_pump::{PURCHASE_LOG_DIR, served};
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
-use super::shared_keys::{SharedKeys, check_gateway_keys};
+use super::shared_keys::SharedKeys;
 use crate::application::{Build, CliApplication, needs_apps};
 use crate::commands::security::certs::gateway_number;
 use crate::monitor;
@@ -36,6 +37,7 @@ use crate::recovery::staging;
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
 use crate::security::keys::{Keys as _, read_identity_public_key, read_server_keys};
+use crate::security::reloads;
 use crate::telemetry::{ProcessGauges, Telemetry};
 
 /// How long to wait for the nodes, which `grid up` starts at the same time.
@@ -154,6 +156,14 @@ async fn run_until_end(
         let apps = select_apps(build, &args, &mut settings, connection.has_apps())?;
         let extension =
             apps.extend_server(ServerKind::StandaloneGateway, &settings, &app_settings)?;
+        let key_watch = KeyWatch::start(
+            keys,
+            Process::Gateway(grid::Router::clone(&connection.client())),
+        )
+        .await;
+        let refused = |advice| Failure::Usage(format!("the gateway does not start: {advice}"));
+        let mut key_watch = key_watch.map_err(refused)?;
+        let (ticket_key, mode) = key_watch.without_withdrawn(ticket_key, mode);
         let gateway = Gateway::start(GatewayOptions {
             application: extension.api(),
             web_files: build.pages(settings.cluster.apps),
@@ -167,6 +177,7 @@ async fn run_until_end(
             ticket_key,
             mode,
         })?;
+        gateway.set_starting(true);
         let process_gauges = ProcessGauges::new(&settings, directory.join(PURCHASE_LOG_DIR));
         telemetry.serve(&gateway, process_gauges, None);
         extension.configure(&gateway, &settings)?;
@@ -179,14 +190,16 @@ async fn run_until_end(
         while !gateway.is_ready() {
             tokio::time::sleep(READY_PAUSE).await;
         }
-        check_gateway_keys(&connection.client(), &keys).await?;
-        anyhow::Ok((connection, gateway, reporter))
+        key_watch.try_admission().await.map_err(refused)?;
+        gateway.set_starting(false);
+        anyhow::Ok((connection, gateway, reporter, key_watch))
     };
-    let (connection, gateway, reporter) = tokio::select! {
+    let (connection, gateway, reporter, key_watch) = tokio::select! {
         started = starting => started?,
         // No client has been served yet, so there is nothing to drain.
         _ = control.next_stop() => return Ok(()),
     };
+    let _reloads = reloads::watch(connection.client().jobs());
     let url = advertised_url(&settings, gateway.address());
     connection.announce(&url);
     let _pulses = monitor::keep_sending(&connection.client(), &gateway, None);
@@ -197,7 +210,16 @@ async fn run_until_end(
     let end = tokio::select! {
         end = control.next_stop() => end,
         reason = connection.failed() => StopReason::Failed(reason),
+        advice = key_watch.contradiction(&gateway) => StopReason::Failed(advice),
     };
+    stop(end, (connection, gateway, reporter), control).await
+}
+
+async fn stop(
+    end: StopReason,
+    (connection, gateway, reporter): (GridConnection<Platform>, Gateway, StatsReporter),
+    control: &mut ControlInputs,
+) -> anyhow::Result<()> {
     match &end {
         StopReason::Planned(by) | StopReason::GridStopping(by) => {
             tracing::info!(by, "the gateway stops")
@@ -276,7 +298,7 @@ fn mode(
     ticket_key: &KeyRing,
 ) -> anyhow::Result<(Mode, SharedKeys)> {
     if settings.gateway.identity.mode == IdentityMode::Trusted {
-        let keys = SharedKeys::new(ticket_key, None, KeyOperation::Compare);
+        let keys = SharedKeys::of_gateway(ticket_key, None);
         return Ok((Mode::Trusted, keys));
     }
     let known = context.data_dir.identity_public_key_path();
@@ -285,7 +307,7 @@ fn mode(
         .clone()
         .or_else(|| known.exists().then_some(known));
     let own_key = path.as_deref().map(read_identity_public_key).transpose()?;
-    let keys = SharedKeys::new(ticket_key, own_key.as_ref(), KeyOperation::Compare);
+    let keys = SharedKeys::of_gateway(ticket_key, own_key.as_ref());
     Ok((Mode::Token { own_key }, keys))
 }
 

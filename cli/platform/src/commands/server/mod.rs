@@ -3,6 +3,7 @@
 pub mod extension;
 pub(crate) mod gateway;
 pub(crate) mod gateway_tls;
+mod key_watch;
 pub(crate) mod node;
 pub(crate) mod node_args;
 mod node_backups;

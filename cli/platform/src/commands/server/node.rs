@@ -14,7 +14,7 @@ use data_pump::audit::AuditKey;
 use data_pump::pump::spool_files;
 use gateway::auth::unit_claims::UnitClaimSettings;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
-use grid::{GridClient, GridNode, KeyOperation, NodeOptions, NodeRecord, StartError};
+use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, KeyRing, PumpSettings, Settings};
 use grid_core::restore::is_staging_id;
 use processing_unit::Platform;
@@ -24,6 +24,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::extension::{ServerExtension, ServerKind};
 use super::gateway_tls;
+use super::key_watch::{KeyWatch, Process};
 pub(crate) use super::node_args::NodeArgs;
 use super::node_backups;
 use super::node_database;
@@ -33,7 +34,7 @@ use super::outbox_runner;
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::pump_checkpoints;
 use super::rejoin::{self, Instance};
-use super::shared_keys::{SharedKeys, key_mismatch};
+use super::shared_keys::SharedKeys;
 use super::wipe::{self, Disk};
 use crate::application::{Build, CliApplication, needs_apps};
 use crate::monitor::{self, MonitorOptions};
@@ -43,7 +44,8 @@ use crate::recovery::offsite::schedule::Schedule;
 use crate::recovery::{outbox_hold, staging};
 use crate::security::audit_log;
 use crate::security::certs::Certificates;
-use crate::security::keys::{read_identity_key, read_server_keys};
+use crate::security::keys::{read_identity_ring, read_server_keys};
+use crate::security::reloads;
 use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway};
 use crate::status::ignored_settings::{IgnoredSettings, SettingsContext};
 use crate::status::placement::Placement;
@@ -125,6 +127,8 @@ async fn run_until_end(
         if let Some(url) = &database_url {
             pump_checkpoints::report_to_replicas(&node.client(), args.grid_id, url).await;
         }
+        let key_watch = watch_keys(&args, keys, &node.client()).await?;
+        let (ticket_key, mode) = key_watch.without_withdrawn(ticket_key.clone(), mode);
         let topology = Topology::Node {
             client: node.client(),
             admin_token,
@@ -135,13 +139,13 @@ async fn run_until_end(
             &args,
             (&settings, &app_settings),
             topology,
-            ticket_key.clone(),
+            ticket_key,
             mode,
         )
         .await?;
-        anyhow::Ok((node, gateway, hold))
+        anyhow::Ok((node, gateway, hold, key_watch))
     };
-    let (node, gateway, hold) = tokio::select! {
+    let (node, gateway, hold, key_watch) = tokio::select! {
         ready = starting => ready?,
         // Nothing has been acknowledged yet, and the log is crash-safe.
         _ = control.next_stop() => return Ok(()),
@@ -151,6 +155,7 @@ async fn run_until_end(
     tracing::info!(node = args.node_id, gateway = %gateway.address(), "the node has started");
     attach(&node.client(), &gateway, &settings);
     ignored.report(&node.client());
+    let _reloads = reloads::watch(node.client().jobs());
     let _recording = record_instance(&args, &node.client());
     let mut pump = prepare_pump(
         apps,
@@ -181,10 +186,24 @@ async fn run_until_end(
         // The receiver may be gone; the node's own signals end it.
         let _ = started.send(node.client());
     }
-    let key_mismatch = key_mismatch(node.client(), &gateway, keys);
-    let end = serve(&node, &mut pump, control, key_mismatch).await;
+    let end = serve(&node, &mut pump, control, key_watch.contradiction(&gateway)).await;
     drop((outbox_runner, monitor, hold));
     node_stop::stop(end, node, gateway, pump, control).await
+}
+
+async fn watch_keys(
+    args: &NodeArgs,
+    keys: SharedKeys,
+    client: &grid::NodeClient,
+) -> Result<KeyWatch, Failure> {
+    let process = Process::Node {
+        client: client.clone(),
+        has_new_keys: args.new_keys,
+    };
+    let started = KeyWatch::start(keys, process).await;
+    started.map_err(|advice| {
+        Failure::NodeStopped(format!("node {} did not start: {advice}", args.node_id))
+    })
 }
 
 fn isolate_if_staging(args: &mut NodeArgs, settings: &mut Settings) -> anyhow::Result<()> {
@@ -422,16 +441,13 @@ fn mode(
     settings: &Settings,
     ticket_key: &KeyRing,
 ) -> anyhow::Result<(Mode, SharedKeys)> {
-    let own_key = args.identity_key.as_deref().map(read_identity_key);
-    let own_key = match (own_key, settings.gateway.identity.mode) {
-        (Some(Err(error)), IdentityMode::Token) => return Err(error),
-        (own_key, _) => own_key.and_then(Result::ok).map(|key| key.public()),
+    let ring = args.identity_key.as_deref().map(read_identity_ring);
+    let ring = match (ring, settings.gateway.identity.mode) {
+        (Some(Err(error)), IdentityMode::Token) => return Err(error.into()),
+        (ring, _) => ring.and_then(Result::ok),
     };
-    let order = match args.new_keys {
-        true => KeyOperation::Replace,
-        false => KeyOperation::Introduce,
-    };
-    let keys = SharedKeys::new(ticket_key, own_key.as_ref(), order);
+    let keys = SharedKeys::of_node(ticket_key, ring.as_ref());
+    let own_key = ring.map(|ring| gateway::IdentityKey::from_ring(&ring).public());
     let mode = match settings.gateway.identity.mode {
         IdentityMode::Trusted => Mode::Trusted,
         IdentityMode::Token => Mode::Token { own_key },

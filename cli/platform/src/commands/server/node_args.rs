@@ -104,8 +104,8 @@ pub(crate) struct NodeArgs {
     /// Number of threads for clients and replication; the data pump has its own [default: one per core]
     #[arg(long, value_name = "N")]
     pub(crate) threads: Option<NonZeroUsize>,
-    /// Replace the grid's lost keys with this node's keys. Tickets sold so far fail at check-in, all users must log in
-    /// again, and the existing log archive in the database can no longer be decrypted
+    /// Replace the grid's lost or leaked keys with this node's, after stopping all nodes. Users must log in again. With a new
+    /// ticket key, tickets sold so far fail at check-in, and the log archive in the database can no longer be decrypted
     #[arg(long)]
     pub(crate) new_keys: bool,
     /// ID of this deployment of the node, such as a pod's UID. A removed node that starts with a different ID than it last

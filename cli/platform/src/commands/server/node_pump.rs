@@ -10,6 +10,7 @@ pub use data_pump::pump::spool_files::PURCHASE_LOG_DIR;
 use data_pump::pump::{Pump, PumpOptions, RequestStats, StartTasks, Uploader, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;
+use grid::jobs::JobSpec;
 use grid_config::{ExportSettings, ObjectiveSettings, PumpSettings};
 use processing_unit::Platform;
 use uuid::Uuid;
@@ -101,9 +102,17 @@ impl NodePump {
                 self.running = Some(pump);
             }
             // The grid keeps serving without a pump.
-            Err(error) => tracing::error!(%error, "there is no pump"),
+            Err(error) => report_failed_start(&self.client, "the pump", error),
         }
     }
+}
+
+fn report_failed_start(client: &GridClient<Platform>, part: &str, error: impl std::fmt::Display) {
+    static JOB: JobSpec = JobSpec::internal("startup", "starts a part of the node")
+        .remedy("correct what the error names, and restart the node")
+        .grace(std::time::Duration::ZERO)
+        .on_demand(std::time::Duration::MAX);
+    client.jobs().record(&JOB, part, &Err::<(), _>(error));
 }
 
 /// Starts the exporter if a broker is configured, and adds its status to the node's.
@@ -117,7 +126,7 @@ pub(crate) fn start_exporter(
         return None;
     }
     let exporter = Exporter::start(apps.sql(), client.clone(), settings, expects_database)
-        .inspect_err(|error| tracing::error!(%error, "the node runs without its exporter"))
+        .map_err(|error| report_failed_start(client, "the exporter", error))
         .ok()?;
     let statuses = exporter.status_reader();
     client.attach(ATTACHED_EXPORT, move || {

@@ -13,13 +13,18 @@ use uuid::Uuid;
 /// The timeout for reading the checkpoints. A node must be able to start without the database.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Reports each partition's checkpoint in the database to this node's replicas.
+/// Reports each partition's checkpoint in the database to this node's replicas, and retires a grid that has been replaced.
 pub(crate) async fn report_to_replicas(
     client: &GridClient<Platform>,
     grid_id: Uuid,
     database_url: &str,
 ) {
-    match tokio::time::timeout(QUERY_TIMEOUT, positions(grid_id, database_url)).await {
+    let takeover = data_pump::pump::check_for_takeover(client, database_url, QUERY_TIMEOUT);
+    let (written, ()) = tokio::join!(
+        tokio::time::timeout(QUERY_TIMEOUT, positions(grid_id, database_url)),
+        takeover
+    );
+    match written {
         Ok(Ok(written)) => client.note_written(&written),
         Ok(Err(error)) => {
             tracing::info!(%error, "the pump's checkpoints cannot be read from the database")

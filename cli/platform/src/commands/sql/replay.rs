@@ -147,7 +147,7 @@ struct TimeRange {
 
 impl TimeRange {
     fn of(args: &ReplayArgs) -> anyhow::Result<Self> {
-        let now = jiff::Timestamp::now();
+        let now = grid::time::now_utc();
         let at = |moment: Option<Moment>, option| -> anyhow::Result<Option<Timestamp>> {
             let at = moment
                 .map(|moment| moment.timestamp(option, now))

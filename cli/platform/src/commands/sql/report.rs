@@ -98,7 +98,7 @@ pub(crate) async fn run(build: Build, context: &Context, args: ReportArgs) -> an
     let zone = args.time_zone.unwrap_or(TimeZone::UTC);
     let since = args
         .since
-        .map(|since| since.timestamp_in("--since", Timestamp::now(), &zone))
+        .map(|since| since.timestamp_in("--since", grid::time::now_utc(), &zone))
         .transpose()?;
     let mut selection = Selection {
         event_id: args.event,

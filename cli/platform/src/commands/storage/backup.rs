@@ -12,8 +12,11 @@ use super::backup_store::{self, SourceArgs, StoreArgs};
 use crate::application::Build;
 use crate::common::confirm;
 use crate::recovery::backup;
+use crate::recovery::backup_safeguards::{read_missing_keys, warn_of_missing_keys};
+use crate::recovery::manifest::Manifest;
 use crate::recovery::offsite::encryption;
 use crate::recovery::restore_keys::{self, RestoreKeys};
+use crate::recovery::safeguards::SafeguardsReport;
 use crate::recovery::salvage::{self, Draft, Losses};
 
 /// `grid backup …`
@@ -99,6 +102,8 @@ pub(crate) async fn run(
                 backup::Check::State(build),
             )
             .await?;
+            let remedy = "This machine's data directory has no current copy of them: keep one elsewhere, or use scheduled backups";
+            warn_of_missing_keys(&read_missing_keys(&args.directory, &manifest)?, remedy);
             let place = args.directory.display().to_string();
             context.output.result(&manifest, || {
                 format!("{}\n\nthe backup is in {place}", manifest_text(&manifest))
@@ -130,6 +135,11 @@ pub(crate) async fn run(
             let output = context.output;
             let restoring = tokio::task::spawn_blocking(move || restore(build, context, &args));
             let restored = restoring.await??;
+            let remedy = format!(
+                "Copy them into {} before the first start, which would make new ones",
+                restored.data_dir.display()
+            );
+            warn_of_missing_keys(&restored.missing_keys, &remedy);
             for key in &restored.earlier_ticket_keys {
                 let key = key.display();
                 output.print(&format!("list {key} in pump.earlier_ticket_key_files"))?;
@@ -137,7 +147,7 @@ pub(crate) async fn run(
             output.result(&restored, || {
                 format!(
                     "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
-                     `grid --data-dir {} up`\n{DATABASE_HINT}\n{}\n\n{}",
+                     `grid --data-dir {} up`\n{DATABASE_HINT}\n{}\n{}\n\n{}",
                     losses_text(restored.salvage.as_ref()),
                     restored.grid_id,
                     restored.nodes,
@@ -145,6 +155,11 @@ pub(crate) async fn run(
                     restored.data_dir.display(),
                     shell_word(&restored.data_dir),
                     policy_text(&restored),
+                    restored
+                        .safeguards
+                        .as_ref()
+                        .map(SafeguardsReport::text)
+                        .unwrap_or_default(),
                     restored.notice
                 )
             })
@@ -161,12 +176,16 @@ fn scratch_name() -> anyhow::Result<String> {
     Ok(format!("decrypted-backup-{}", random_uuid()?))
 }
 
-fn verify(build: Build, args: &VerifyArgs, output: Output) -> anyhow::Result<backup::Manifest> {
+fn verify(build: Build, args: &VerifyArgs, output: Output) -> anyhow::Result<Manifest> {
     let mut local = args.source.fetch(build, output, || match &args.unpack {
         Some(directory) => Ok(directory.clone()),
         None => Ok(std::env::temp_dir().join(scratch_name()?)),
     })?;
     let manifest = backup::verify(build, &local.directory, output)?;
+    warn_of_missing_keys(
+        &read_missing_keys(&local.directory, &manifest)?,
+        "Make sure that you have a copy elsewhere",
+    );
     local.is_temporary &= args.unpack.is_none();
     Ok(manifest)
 }
@@ -262,7 +281,7 @@ fn losses_text(losses: Option<&Losses>) -> String {
     })
 }
 
-fn manifest_text(manifest: &backup::Manifest) -> String {
+fn manifest_text(manifest: &Manifest) -> String {
     let mut rows = table(["partition", "index", "bytes", "state hash"]);
     for file in &manifest.files {
         rows.add_row([

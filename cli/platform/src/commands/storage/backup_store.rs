@@ -166,18 +166,20 @@ pub(super) fn list(build: Build, args: &StoreArgs, output: Output) -> anyhow::Re
             "created_at": backup.created_at,
             "bytes": backup.bytes(),
             "history": backup.history(),
+            "version": backup.version(),
             "is_complete": backup.problem().is_none(),
             "problem": backup.problem(),
         })
     };
     let entries: Vec<Value> = backups.iter().map(entry).collect();
     output.result(&json!({"backups": entries}), || {
-        let mut rows = table(["name", "grid", "history since", "bytes", "state"]);
+        let mut rows = table(["name", "grid", "history since", "version", "bytes", "state"]);
         for backup in &backups {
             rows.add_row([
                 backup.name(),
                 backup.grid_id.to_string(),
                 backup.history().unwrap_or_default().to_owned(),
+                backup.version().unwrap_or("1.0.0 or older").to_owned(),
                 with_commas(backup.bytes()),
                 backup.problem().unwrap_or_else(|| "complete".to_owned()),
             ]);

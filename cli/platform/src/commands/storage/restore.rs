@@ -29,7 +29,7 @@ pub(crate) async fn run(
     context.output.result(restored, || text(restored))
 }
 
-fn text(restored: &RestoredGrid) -> String {
+pub(crate) fn text(restored: &RestoredGrid) -> String {
     let mut rows = table([
         "partition",
         "up to entry",
@@ -81,8 +81,25 @@ fn text(restored: &RestoredGrid) -> String {
               and the audit trail continues under another key. --keys restores them".to_owned(),
         _ => format!("\nIt has the old grid's {}", restored.keys.join(", ")),
     };
+    let mut notes = String::new();
+    if restored.accepted_data_loss {
+        notes += &format!(
+            "\nIt has every write that was acknowledged by {}",
+            restored.complete_until
+        );
+    }
+    notes.extend(
+        restored
+            .safeguards
+            .iter()
+            .map(|report| format!("\n{}", report.text())),
+    );
+    for node in &restored.dropped_never_lead {
+        notes +=
+            &format!("\n--never-lead {node} is dropped: set it again once all nodes have joined");
+    }
     format!(
-        "{rows}\n\n{backup}{}\ngrid {} with {} nodes was made from grid {} in {:.1} s{latest}{lost}\n{next}{keys}\n{notice}",
+        "{rows}\n\n{backup}{}\ngrid {} with {} nodes was made from grid {} in {:.1} s{latest}{lost}\n{next}{keys}{notes}\n{notice}",
         consistency_text(restored),
         restored.grid_id,
         restored.nodes,

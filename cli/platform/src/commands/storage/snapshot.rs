@@ -7,9 +7,9 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::{table, with_commas};
 use grid::SnapshotStatus;
+use grid::time::now_ms;
 use serde::{Deserialize, Serialize};
 
-use crate::process::recent_errors::now_ms;
 use crate::status::cluster::ClusterStatus;
 
 /// `grid snapshot …`

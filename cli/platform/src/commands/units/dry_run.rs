@@ -7,7 +7,6 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::with_commas;
-use grid_core::Timestamp;
 use processing_unit::units::module::prepare;
 use processing_unit::units::{Impact, Rehearsal, RehearsalReport};
 use serde::{Deserialize, Serialize};
@@ -48,7 +47,7 @@ pub(super) async fn run(
     let api = context.api()?;
     let plan: Plan = api.send(&format!("{path}&dry_run=true"), module).await?;
     let release = Arc::new(prepare(module).map_err(Failure::BadInput)?.0);
-    let now = Timestamp::from_millis(jiff::Timestamp::now().as_millisecond().unsigned_abs());
+    let now = grid::time::now();
     let mut rehearsal = Rehearsal::new(release, plan.epoch, now).map_err(Failure::BadInput)?;
     let partitions = if plan.epoch == 0 { 0 } else { plan.partitions };
     let bar = context.output.bar(partitions, "partitions");

@@ -85,6 +85,9 @@ impl AwaitedProcess<'_> {
 struct Readiness {
     /// Describes a clock jump that the grid does not trust, and the remedy.
     clock: Option<String>,
+    /// Such a grid is never ready, but runs for its operator.
+    #[serde(default)]
+    out_of_service: bool,
 }
 
 async fn probe(http: &reqwest::Client, url: &str) -> (ProbeResult, Option<String>) {
@@ -94,7 +97,7 @@ async fn probe(http: &reqwest::Client, url: &str) -> (ProbeResult, Option<String
     let is_ready = response.status().is_success();
     let readiness: Readiness = response.json().await.unwrap_or_default();
     match readiness.clock {
-        _ if is_ready => (ProbeResult::Ready, readiness.clock),
+        _ if is_ready || readiness.out_of_service => (ProbeResult::Ready, readiness.clock),
         None => (ProbeResult::NotReady, None),
         // The node is waiting for the operator to confirm the clock, not for a leader.
         clock => (ProbeResult::None, clock),

@@ -167,7 +167,12 @@ impl Ready<'_> {
             false => format!("{started} of {all} nodes"),
         };
         let mut text = format!(
-            "The grid is ready: {nodes}, {} partitions, in {:.1} s.\n\n",
+            "The grid {}: {nodes}, {} partitions, in {:.1} s.\n\n",
+            if matches!(self.hold, Some(Hold::OutOfService)) {
+                "has started"
+            } else {
+                "is ready"
+            },
             self.grid.partitions,
             self.took.as_secs_f64()
         );

@@ -29,6 +29,12 @@ pub(super) struct Contents {
     /// The incarnations of the nodes' disks, in hexadecimal.
     pub(super) disks: BTreeSet<String>,
     pub(super) recipients: Vec<String>,
+    /// A hash of the key files. Empty up to 1.0.0, like `version`.
+    #[serde(default)]
+    pub(super) keys: String,
+    /// The build that took the backup.
+    #[serde(default)]
+    pub(super) version: String,
     /// The size of each other object.
     pub(super) objects: BTreeMap<String, u64>,
 }
@@ -72,12 +78,16 @@ impl StoredBackup {
         Some(&self.contents.as_ref()?.history)
     }
 
+    pub(crate) fn version(&self) -> Option<&str> {
+        Some(self.contents.as_ref()?.version.as_str()).filter(|version| !version.is_empty())
+    }
+
     pub(super) fn is_finished(&self) -> bool {
         self.objects.contains_key(CONTENTS)
     }
 
     pub(super) fn is_from_the_future(&self) -> bool {
-        self.created_at.duration_since(Timestamp::now()) > CLOCK_AHEAD_MAX
+        self.created_at.duration_since(grid::time::now_utc()) > CLOCK_AHEAD_MAX
     }
 
     /// Why the backup cannot be restored, as far as a listing shows.

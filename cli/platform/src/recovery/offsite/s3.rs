@@ -111,7 +111,7 @@ impl S3 {
         // Amazon rejects a checksum that the signature does not cover.
         let checksum = digest.as_deref().map(|digest| ("content-md5", digest));
         let url = rusty_s3::signing::sign(
-            &jiff::Timestamp::now(),
+            &grid::time::now_utc(),
             call.method,
             url,
             credentials.key(),
@@ -154,7 +154,7 @@ impl S3 {
         let mut attempt = 1;
         loop {
             let mut pause = RETRY_PAUSE_MIN * 2_u32.pow(attempt - 1);
-            let current = self.credentials.current(jiff::Timestamp::now().as_second());
+            let current = self.credentials.current(grid::time::now_utc().as_second());
             let credentials = match self.runtime.block_on(current) {
                 Ok(credentials) => credentials,
                 Err((_, true)) if attempt < ATTEMPTS_MAX => {

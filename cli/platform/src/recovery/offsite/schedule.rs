@@ -13,6 +13,7 @@ use anyhow::Context as _;
 use cli_shared::failure::Failure;
 use grid::NodeClient;
 use grid::jobs::{Job, JobSpec};
+use grid::time::now_ms;
 use grid_config::{BackupSettings, IdentityMode, Settings};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -25,7 +26,6 @@ use super::catalogue::{self, StoredBackup};
 use super::store::{self, Store};
 use super::upload::{Draft, Source, cluster_status};
 use super::{encryption, retention};
-use crate::process::recent_errors::now_ms;
 use crate::status::backups::{ATTACHED_BACKUP, BackupStatus, NewestBackup};
 
 static JOB: JobSpec = JobSpec::new(
@@ -47,12 +47,15 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(600);
 const NICENESS: i32 = 10;
 /// The most damaged backups that the status names.
 const DAMAGED_MAX: usize = 3;
+/// The schedule's start until it has one: later than any time, and exact in JSON.
+const NOT_STARTED_MS: u64 = 1 << 52;
 
 pub(crate) struct Schedule {
     settings: BackupSettings,
     recipients: Vec<Recipient>,
     /// The names and contents of the grid's key files.
     keys: Vec<(String, Vec<u8>)>,
+    keys_digest: String,
     has_apps: bool,
     status: Mutex<BackupStatus>,
     requested: Notify,
@@ -72,7 +75,7 @@ impl Schedule {
         let backup = &settings.backup;
         let mut status = BackupStatus {
             is_production: settings.gateway.identity.mode == IdentityMode::Token,
-            since_ms: now_ms(),
+            since_ms: NOT_STARTED_MS,
             ..BackupStatus::default()
         };
         let mut recipients = Vec::new();
@@ -90,7 +93,13 @@ impl Schedule {
             ]);
             status.digest = blake3::hash(shared.to_string().as_bytes()).to_hex()[..16].to_owned();
         }
+        let mut hasher =
+            blake3::Hasher::new_derive_key("spacegrid 2027-01 digest of a backup's keys");
+        for (name, key) in &keys {
+            hasher.update(name.as_bytes()).update(key.trim_ascii());
+        }
         Ok(Self {
+            keys_digest: hasher.finalize().to_hex()[..16].to_owned(),
             settings: backup.clone(),
             recipients,
             keys,
@@ -126,9 +135,14 @@ impl Schedule {
         !was_busy
     }
 
+    /// A change of the keys makes a backup due, because a restore would otherwise bring the old ones back.
     fn is_due(&self) -> bool {
         let status = self.status.lock();
-        status.newest.is_none() || status.age_s(now_ms()) >= status.interval_s
+        status
+            .newest
+            .as_ref()
+            .is_none_or(|newest| newest.keys != self.keys_digest)
+            || status.age_s(now_ms()) >= status.interval_s
     }
 
     async fn run(self: Arc<Self>, node: NodeClient, job: Job) {
@@ -138,6 +152,9 @@ impl Schedule {
         let (mut retry_at, mut list_at) = (Instant::now(), Instant::now());
         // The node in charge retries a requested backup like one that is due.
         let mut is_owed = false;
+        // Backups are named, and so pruned, by that time.
+        let since_ms = grid::time::agreed().await.as_millis();
+        self.status.lock().since_ms = since_ms;
         loop {
             self.observe(&node, &mut peers).await;
             let is_requested = tokio::time::timeout(tick, self.requested.notified())
@@ -288,7 +305,7 @@ impl Schedule {
         let mut draft = Draft::new(
             store,
             &self.recipients,
-            StoredBackup::new(grid_id, jiff::Timestamp::now()),
+            StoredBackup::new(grid_id, grid::time::now_utc()),
         );
         // Before the snapshots, so that a store that takes nothing costs the grid nothing.
         for (name, key) in &self.keys {
@@ -301,7 +318,7 @@ impl Schedule {
                 "the store's earlier backups with this grid ID are of other disks, and will not be pruned"
             );
         }
-        let name = draft.finish(history, disks.clone())?;
+        let name = draft.finish(history, disks.clone(), self.keys_digest.clone())?;
 
         let backups = self.list(store, grid_id, &disks)?;
         let new = backups
@@ -346,6 +363,11 @@ impl Schedule {
                     at_ms: u64::try_from(backup.created_at.as_millisecond()).unwrap_or(0),
                     folder: backup.key(""),
                     bytes: backup.bytes(),
+                    keys: backup
+                        .contents
+                        .as_ref()
+                        .map(|contents| contents.keys.clone())
+                        .unwrap_or_default(),
                 });
             }
         }

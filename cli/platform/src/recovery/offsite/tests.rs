@@ -50,7 +50,11 @@ impl Fixture {
             .add("p0.snap", |output| output.write_all(STATE))
             .unwrap();
         draft
-            .finish(catalogue::history_of(&self.list(), &disks), disks)
+            .finish(
+                catalogue::history_of(&self.list(), &disks),
+                disks,
+                String::new(),
+            )
             .unwrap();
         path
     }

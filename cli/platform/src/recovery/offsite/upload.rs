@@ -17,9 +17,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::catalogue::{CONTENTS, Contents, ENCRYPTED, StoredBackup};
 use super::store::{ObjectWriter, Store};
-use crate::recovery::backup::{BackupFile, MANIFEST, Manifest};
 use crate::recovery::backup_download::{MOMENT_AHEAD_MS, file_name};
-use crate::recovery::pack_copies;
+use crate::recovery::manifest::{BackupFile, MANIFEST, Manifest};
+use crate::recovery::{backup_safeguards, pack_copies};
 use crate::status::cluster::ClusterStatus;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -70,12 +70,18 @@ impl<'a> Draft<'a> {
         self,
         history: Option<String>,
         disks: BTreeSet<String>,
+        keys: String,
     ) -> io::Result<String> {
         let name = self.backup.name();
         let mut output = ObjectWriter::new(self.store, self.backup.key(CONTENTS))?;
         let contents = Contents {
             history: history.unwrap_or_else(|| name.clone()),
             disks,
+            keys,
+            version: crate::version::describe(
+                grid::program_version(),
+                Some(processing_unit::LEVEL_NEWEST),
+            ),
             recipients: self.recipients.iter().map(Recipient::to_string).collect(),
             objects: self.backup.objects,
         };
@@ -97,8 +103,8 @@ pub(super) async fn cluster_status(node: &NodeClient) -> ClusterStatus {
 /// Opens the snapshots of all partitions as of one moment, in the partitions' order.
 async fn open_snapshots(node: NodeClient) -> anyhow::Result<Vec<SnapshotStream>> {
     let cluster = cluster_status(&node).await;
-    let clock_ms = cluster.statuses().map(|status| status.clock_ms).max();
-    let at = Timestamp::from_millis(clock_ms.unwrap_or_default() + MOMENT_AHEAD_MS);
+    let now_ms = cluster.statuses().map(grid::NodeStatus::grid_time_ms).max();
+    let at = Timestamp::from_millis(now_ms.unwrap_or_default() + MOMENT_AHEAD_MS);
     let mut opening = Vec::new();
     for number in 0..node.layout().partitions() {
         let partition = PartitionId(number);
@@ -171,13 +177,19 @@ impl Source {
             });
             files.push(added.with_context(|| format!("partition {partition} was not backed up"))?);
         }
-        let manifest = Manifest::new(
+        let mut manifest = Manifest::new(
             draft.backup.grid_id,
             draft.backup.created_at,
             self.has_apps,
             files,
             policy,
         )?;
+        let node = self.node.clone();
+        let safeguards =
+            backup_safeguards::encode(&self.run(async move { node.safeguards() })?, &mut manifest)?;
+        draft.add(backup_safeguards::FILE, |output| {
+            output.write_all(&safeguards)
+        })?;
         self.add_pack_copies(draft)
             .context("the copies of archived entities were not backed up")?;
         let text = serde_json::to_vec_pretty(&manifest)?;
