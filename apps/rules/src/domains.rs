@@ -4,6 +4,7 @@
 
 mod archived;
 mod budgets;
+mod obligations;
 mod suspended_payments;
 
 use grid_core::relay::outbox::OutboxJob;
@@ -12,11 +13,13 @@ use processing_unit::acts::ActSpace;
 use processing_unit::jobs::decode_result;
 use serde_bytes::ByteBuf;
 
+use crate::accounts::erasure::{ErasureSpace, Obligation};
 use crate::accounts::follow::FollowSpace;
 use crate::accounts::gift::GiftSpace;
 use crate::accounts::handle::HandleSpace;
 use crate::accounts::mailbox::MailboxSpace;
 use crate::accounts::person::PersonSpace;
+use crate::accounts::similar::SimilarSpace;
 use crate::archive::ended::{ArchiveSpace, Waiting};
 use crate::auctions::auction::AuctionSpace;
 use crate::auctions::reputation::ReputationSpace;
@@ -43,6 +46,7 @@ use crate::ticketing::origin::OriginSpace;
 use crate::ticketing::passes::PassSpace;
 use crate::ticketing::show::ShowSpace;
 use crate::units::UnitsSpace;
+use obligations::{Inquiry, Obligations as _};
 use suspended_payments::PaymentDetails;
 use uuid::Uuid;
 
@@ -169,6 +173,11 @@ macro_rules! states {
                 })*
             }
 
+            fn obligations(&self, user: UserId, now: Timestamp) -> Vec<Obligation> {
+                let inquiry = Inquiry { user, now, domains: self };
+                [self.auctions.obligations(inquiry), self.sales.obligations(inquiry), $(self.$field.obligations(inquiry),)*].concat()
+            }
+
             pub(crate) fn query(&self, query: &DomainQuery) -> Answer {
                 match query {
                     $($(DomainQuery::$Name(query) => {
@@ -178,6 +187,9 @@ macro_rules! states {
                     DomainQuery::Own { user } => Answer::Own(self.own(*user)),
                     DomainQuery::Unread => Answer::Unread(self.unread.by_sender()),
                     DomainQuery::Backlog => Answer::Backlog(self.people.backlog()),
+                    DomainQuery::Obligations { users, now } => {
+                        Answer::Obligations(users.iter().flat_map(|user| self.obligations(*user, *now)).collect())
+                    }
                     DomainQuery::Records { first } => {
                         let (records, next) = self.record_page(*first, RecordPage::new(0, u64::MAX));
                         Answer::Records { records, next: next.map(|(slot, _)| slot) }
@@ -223,7 +235,9 @@ macro_rules! states {
                 } else if self.auctions.next_deadline() == due {
                     self.auctions.fire_next(context);
                 } else if self.sales.next_deadline() == due {
-                    if let Some(hold) = self.sales.fire_next(context) {
+                    if !self.orders.postpone_expiry(context, &mut self.sales)
+                        && let Some(hold) = self.sales.fire_next(context)
+                    {
                         self.orders.on_hold_expired(context, hold);
                     }
                 } $($(else if self.$field.$due() == due {

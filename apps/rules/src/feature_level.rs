@@ -4,8 +4,9 @@
 
 use processing_unit::feature_level as platform;
 pub use processing_unit::feature_level::{
-    LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_OPERATORS,
+    LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_OPERATORS, LEVEL_OUTAGES,
     LEVEL_PLACEMENT_POLICY, LEVEL_RECOVERY, LEVEL_REPEATED_RESTORES, LEVEL_SPACES, LEVEL_UNITS,
+    LEVEL_VALUE_DIGESTS,
 };
 
 /// Waiting rooms: holding seats of an event that has one needs a pass.
@@ -58,8 +59,11 @@ pub const LEVEL_SPLIT_PAYMENT_REVERSAL: u16 = 30;
 pub const LEVEL_CHECKOUT_QUEUE: u16 = 31;
 /// A waiting room follows its on-sale, a place can change its holder, and an event limits the buyers of one address or mailbox.
 pub const LEVEL_FAIR_ON_SALE: u16 = LEVEL_REPEATED_RESTORES;
+/// A bidder is one person under all their IDs, an erasure stops new obligations, reversals name their booking, tax can be refunded,
+/// events can be deleted or limit the time to pay, and rejected refunds are retried.
+pub const LEVEL_PERSONS: u16 = platform::LEVEL_PERSONS;
 
-const LEVEL_NEWEST_OWN: u16 = LEVEL_FAIR_ON_SALE;
+const LEVEL_NEWEST_OWN: u16 = LEVEL_PERSONS;
 
 /// The newest level that this build knows.
 pub const LEVEL_NEWEST: u16 = if LEVEL_NEWEST_OWN > platform::LEVEL_NEWEST {

@@ -4,7 +4,7 @@
 //! Messages of the domains in the [table](crate::table) are stored by the names of their variants and fields (see
 //! [`Named`](crate::Named)), so new variants and fields can be added.
 
-use grid_core::{ApplyContext, PartitionMessage};
+use grid_core::{ApplyContext, PartitionMessage, Timestamp};
 use processing_unit::budget::messages as budget;
 pub(crate) use processing_unit::jobs::{JobClass, encode_body};
 use processing_unit::{acts, webhook};
@@ -12,11 +12,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use uuid::Uuid;
 
+use crate::accounts::erasure::messages as erasure;
 use crate::accounts::follow::messages as follow;
 use crate::accounts::gift::messages as gift;
 use crate::accounts::handle::messages as handle;
 use crate::accounts::mailbox::messages as mailbox;
 use crate::accounts::person::messages as person;
+use crate::accounts::similar::messages as similar;
 use crate::archive::ended::messages as ended;
 use crate::auctions::auction::messages as auction;
 use crate::auctions::reputation::messages as reputation;
@@ -107,6 +109,11 @@ macro_rules! messages {
             Unread,
             /// The notifications that wait for the outbox. Since feature level 26.
             Backlog,
+            /// The reasons in this partition why these users cannot be erased. Since feature level 37.
+            Obligations {
+                users: Vec<UserId>,
+                now: Timestamp,
+            },
         }
 
         /// The response to a [`DomainQuery`].
@@ -128,6 +135,7 @@ macro_rules! messages {
             },
             Unread(Vec<UnreadMessages>),
             Backlog(person::BacklogStatus),
+            Obligations(Vec<erasure::Obligation>),
         }
 
         /// The body of an outbox job. The variant selects the domain that gets the result.
@@ -168,7 +176,7 @@ macro_rules! messages {
                     $($(Self::$Name(request) => <$Query as message::Query>::entity(request, by),)?)*
                     Self::Rates => rates::RATES_ID,
                     Self::Own { user } => user.0,
-                    Self::Records { .. } | Self::RecordPage { .. } | Self::Unread | Self::Backlog => by.0,
+                    Self::Records { .. } | Self::RecordPage { .. } | Self::Unread | Self::Backlog | Self::Obligations { .. } => by.0,
                 }
             }
 
@@ -177,7 +185,8 @@ macro_rules! messages {
             pub fn with_caller(mut self, by: Actor) -> Self {
                 match &mut self {
                     $($(Self::$Name(request) => <$Query as message::Query>::set_caller(request, by),)?)*
-                    Self::Rates | Self::Own { .. } | Self::Records { .. } | Self::RecordPage { .. } | Self::Unread | Self::Backlog => {}
+                    Self::Rates | Self::Own { .. } | Self::Records { .. } | Self::RecordPage { .. } => {}
+                    Self::Unread | Self::Backlog | Self::Obligations { .. } => {}
                 }
                 self
             }

@@ -6,6 +6,7 @@
 // 3. Add an entry here, and import the messages in `messages.rs` and the space in `domains.rs`. Omit the lines that the domain does
 //    not need. The entry's first word is the domain's field in `Domains` and the name of its part of a slot. The word after `=` is
 //    its variant in `Command`, `DomainChange` and the other enums. Both names are stored, and never change.
+// 4. Say in `domains/obligations.rs` when the domain prevents a user's erasure.
 //
 // All handlers of commands, messages and jobs get the context first. A `command` handler then gets the caller and the command; a
 // `message` handler the cross-partition message and its decoded body; a `job` handler the outbox job, its task and its result.
@@ -162,6 +163,16 @@ macro_rules! domains {
                 query origin::Query => query(sales) -> origin::Answer,
                 change origin::BuyersRemoved,
                 due next_deadline => fire_next(sales, orders),
+            }
+            erasures: ErasureSpace = Erasure {
+                command erasure::Command => apply(saleroom) -> erasure::Done | erasure::Rejection,
+                query erasure::Query => query() -> u32,
+                message Erasure(erasure::Begun) => deliver(),
+                due next_deadline => fire_next(),
+            }
+            similar: SimilarSpace = Similar {
+                command similar::RecordDetail => record() -> similar::OtherUsers,
+                due next_deadline => fire_next(),
             }
         }
     };

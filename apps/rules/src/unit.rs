@@ -20,6 +20,7 @@ use grid_core::{
 };
 use uuid::Uuid;
 
+use crate::accounts::erasure;
 use crate::archive::ended::{ArchiveRef, Spaces};
 use crate::auctions::saleroom;
 use crate::budget::{self, WatchList};
@@ -31,13 +32,14 @@ use crate::domains::{self, Domains};
 use crate::feature_level::{
     LEVEL_ACCESS_CONTROL, LEVEL_BUDGETS, LEVEL_COMPACT_BIDS, LEVEL_FAIR_ON_SALE,
     LEVEL_FAULT_ISOLATION, LEVEL_HALLS, LEVEL_NEWEST, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING,
-    LEVEL_REPAIRS, LEVEL_WAITING_ROOM,
+    LEVEL_REPAIRS, LEVEL_VALUE_DIGESTS, LEVEL_WAITING_ROOM,
 };
 use crate::messages::{Change, Context, Notice};
 use crate::suspension;
 use crate::ticketing::origin::Wanted;
 use crate::ticketing::show::ShowSpace;
 use crate::ticketing::{box_office, order, waiting_room};
+use crate::units;
 use admission::Growth;
 pub use compact::{CompactBid, CompactBidReply};
 pub use kind::WithApps;
@@ -129,6 +131,10 @@ impl Unit {
 
     fn dispatch(&mut self, context: Context, command: Command) -> Reply {
         let domains = &mut self.domains;
+        let obliged = command.obliged_user();
+        if obliged.is_some_and(|user| domains.erasures.is_stopped(user)) {
+            return Reply::rejected(erasure::Rejection::BeingErased {});
+        }
         if let Some(rejection) = buyers::rejection_without_origin(domains, context, &command) {
             return Reply::rejected(rejection);
         }
@@ -267,10 +273,21 @@ impl SpaceView for UnitView {
     }
 }
 
+fn entry_change(change: &Change) -> Option<&units::spaces::EntryChange> {
+    let Change::Domain(Named(change)) = change else {
+        return None;
+    };
+    match &**change {
+        domains::DomainChange::Units(units::Change::Space(change)) => Some(change),
+        _ => None,
+    }
+}
+
 impl Space for Unit {
     const RULES: u16 = LEVEL_NEWEST;
     const BUDGETS_SINCE: u16 = LEVEL_BUDGETS;
     const MEMORY_GUARD_SINCE: u16 = LEVEL_FAULT_ISOLATION;
+    const OUTAGES_SINCE: u16 = crate::feature_level::LEVEL_OUTAGES;
     type Command = Command;
     type Reply = Reply;
     type Change = Change;
@@ -331,7 +348,10 @@ impl Space for Unit {
         {
             return compact::encode_bid_step(step, out);
         }
-        codec::encode_into(change, out)
+        match entry_change(change).filter(|_| feature_level >= LEVEL_VALUE_DIGESTS) {
+            Some(change) => units::messages::encode_with_digest(change, out),
+            None => codec::encode_into(change, out),
+        }
     }
 
     fn heap_bytes_of(change: &Change, encoded_bytes: usize) -> usize {
@@ -343,7 +363,11 @@ impl Space for Unit {
                 event.heap_bytes() + size_of_val(&**seats)
             }
             // The field names in its encoding take about as much as the pointers and padding in memory.
-            Change::Domain(_) => size_of::<domains::DomainChange>() + encoded_bytes,
+            Change::Domain(_) => {
+                let of_entry = |change| units::messages::heap_bytes_of(change, encoded_bytes);
+                size_of::<domains::DomainChange>()
+                    + entry_change(change).map_or(encoded_bytes, of_entry)
+            }
             // Holds and bids keep nothing on the heap.
             _ if encoded_bytes <= size_of::<Change>() => 0,
             _ => encoded_bytes,
@@ -443,6 +467,7 @@ impl Space for Unit {
 
     fn fire_due(&mut self, context: Context, limit: usize) {
         self.preparing.drop_if_abandoned(context);
+        self.domains.reconciliation.note_restore(context);
         if !context.is_memory_full() {
             self.domains.reserves.refill();
         }

@@ -21,12 +21,14 @@ struct Runner {
     now: Timestamp,
     names: Names,
     level: u16,
+    outage_ends_at: Option<Timestamp>,
 }
 
 impl Runner {
     fn new() -> Self {
         Self {
             level: Unit::RULES,
+            outage_ends_at: None,
             state: PartitionState::new(PartitionId(0)),
             now: Timestamp::ZERO,
             names: Names::default(),
@@ -48,7 +50,11 @@ impl Runner {
                 fingerprint: 0,
                 body,
             }));
-        Ok(self.state.apply(index, &entry.encode()?)?)
+        let mut bytes = entry.encode()?;
+        if let Some(ends_at) = self.outage_ends_at.take() {
+            bytes = grid_core::outage::mark(&bytes, ends_at)?;
+        }
+        Ok(self.state.apply(index, &bytes)?)
     }
 
     fn render(&mut self, name: &str, applied: &Applied<Unit>) -> String {
@@ -98,6 +104,10 @@ impl goldenscript::Runner for Runner {
             }
             Request::FeatureLevel(level) => {
                 self.level = level;
+                Ok(String::new())
+            }
+            Request::Outage(ends_at) => {
+                self.outage_ends_at = Some(ends_at);
                 Ok(String::new())
             }
             Request::Tick(now) => {

@@ -13,7 +13,7 @@ use app_rules::{Change, Command, Currency, EventId, Unit, UserId};
 use grid_core::snapshot::Restore;
 use grid_core::{
     CodecError, CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
-    Space as _, Timestamp, codec,
+    Space as _, SpaceView as _, Timestamp, codec,
 };
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -433,6 +433,30 @@ fn restored(state: &PartitionState<Unit>) -> PartitionState<Unit> {
     });
     encoded.expect("the state can be encoded");
     restore.finish().expect("all sections were taken")
+}
+
+/// Releases stored the flag as a boolean, where a room now has an enum with newer fields.
+#[test]
+fn a_pause_is_stored_as_the_released_flag() {
+    let (event_id, by) = (EVENT, host());
+    let commands = [
+        waiting_room::Command::Resume { event_id, by },
+        waiting_room::Command::Pause { event_id, by },
+    ];
+    let [running, paused] = commands.map(|command| {
+        let mut driver = Driver::new();
+        driver.room(command).expect("the host may do this");
+        let (view, mut stored) = (driver.state.space().view(), Vec::new());
+        for slot in view.slots() {
+            view.encode_slot(slot, &mut stored).expect("encodes");
+        }
+        stored
+    });
+    assert_eq!(running.len(), paused.len());
+    let pairs = running.into_iter().zip(paused);
+    let changed: (Vec<u8>, Vec<u8>) = pairs.filter(|(old, new)| old != new).unzip();
+    let flag = |is_paused: bool| codec::encode(&is_paused).expect("encodes");
+    assert_eq!(changed, (flag(false), flag(true)));
 }
 
 proptest! {

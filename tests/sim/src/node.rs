@@ -174,12 +174,13 @@ pub(crate) async fn run(plan: Plan, node: u64, shared: Rc<RefCell<Shared>>) -> t
     std::future::pending().await
 }
 
-fn read_under_lease(
+/// Like a gateway, which sends a query only if its own node's replica cannot answer.
+async fn read_locally(
     client: &GridClient<Unit>,
     partition: PartitionId,
     query: &Query,
 ) -> Option<Answered<Answer>> {
-    client.read_under_lease(partition, |state| {
+    let read = |state: &dyn grid_core::Partition| {
         let whole = state
             .answer(query, None)
             .filter(|part| part.looked_upto.is_none())?;
@@ -188,7 +189,11 @@ fn read_under_lease(
             position: Cursor::after_entry(partition, state.applied_index()),
             age: None,
         })
-    })?
+    };
+    match client.read_under_lease(partition, read) {
+        Some(answered) => answered,
+        None => client.read_on_follower(partition, read).await?,
+    }
 }
 
 async fn serve(
@@ -208,10 +213,11 @@ async fn serve(
             Response::Executed(client.execute(partition, command, deadline).await)
         }
         Operation::Query(query, read) => {
-            // Like a gateway, which sends a query only if its own node has no lease.
-            let local =
-                (read == Read::Linearizable).then(|| read_under_lease(&client, partition, &query));
-            Response::Answered(match local.flatten() {
+            let local = match read {
+                Read::Linearizable => read_locally(&client, partition, &query).await,
+                _ => None,
+            };
+            Response::Answered(match local {
                 Some(answered) => Ok(answered),
                 None => client.query(partition, query, read, deadline).await,
             })

@@ -332,6 +332,7 @@ async fn complete_login(
         secret: Uuid::from_u128(random()?),
     };
     let enter = Enter {
+        registration: Default::default(),
         proof: found.proof,
         session: Session {
             id: key.session_id,

@@ -100,6 +100,9 @@ pub(super) async fn register(
     }
     let command = |reputation| {
         Command::from(Enrol {
+            address: Default::default(),
+            other_ids: Default::default(),
+            similar: Default::default(),
             sent: sent.clone(),
             reputation,
         })

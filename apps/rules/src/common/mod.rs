@@ -2,6 +2,7 @@
 
 pub(crate) mod folding;
 pub(crate) mod hex;
+pub(crate) mod outage;
 pub(crate) mod part;
 pub(crate) mod requests;
 #[doc(hidden)]

@@ -83,7 +83,21 @@ pub struct Party {
     pub tax_id: Option<String>,
 }
 
+/// The letters and digits of a name and an address, without case and accents. The name's words are sorted.
+pub(crate) fn comparable(name: &str, address: &str) -> String {
+    let (name, address) = (crate::fold(name), crate::fold(address));
+    let mut words: Vec<_> = name.split(|it: char| !it.is_alphanumeric()).collect();
+    words.sort_unstable();
+    words.concat() + &address.replace(|it: char| !it.is_alphanumeric(), "")
+}
+
 impl Party {
+    /// Ignores case, accents, punctuation and the order of the name's words.
+    #[must_use]
+    pub fn comparable(&self) -> String {
+        comparable(&self.name, &self.address)
+    }
+
     /// Takes the place of a recipient whose name and address are not stored.
     pub(crate) const ERASED: Self = Self {
         name: String::new(),

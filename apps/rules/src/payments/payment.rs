@@ -181,6 +181,8 @@ pub enum TaskResult {
     WithBank,
     /// The operator's balance at the provider is too low, so the refund must be retried later.
     NoFunds,
+    /// The provider rejected the refund for a reason that may pass. Since feature level 37.
+    TryLater,
     /// The payment's refunds and disputes.
     Reviewed(Reversals),
     /// The amount is authorised on a card, for about seven days.

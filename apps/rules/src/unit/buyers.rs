@@ -61,20 +61,7 @@ pub(super) fn rejection_without_origin(
         {
             (event_id, user, None)
         }
-        Command::Domain(Named(issued)) => {
-            let domains::Command::Tickets(OrderCommand::Checkout(checkout)) = &issued.command
-            else {
-                return None;
-            };
-            let buyer = issued.by.user;
-            let limit = origins
-                .counts(checkout.event_id, buyer)
-                .then_some(QUEUED_CHECKOUTS_PER_BUYER_MAX)?;
-            let checked = domains
-                .orders
-                .check_own_queue(sales, (buyer, checkout), limit);
-            return checked.err().map(Into::into);
-        }
+        Command::Domain(Named(issued)) => return checkout_rejection(domains, issued),
         _ => return None,
     };
     let applicant = Applicant {
@@ -101,6 +88,20 @@ pub(super) fn rejection_without_origin(
             .err()
             .map(Into::into),
     }
+}
+
+/// Limits the queued checkouts of a buyer who counts against an origin.
+fn checkout_rejection(domains: &Domains, issued: &domains::Issued) -> Option<domains::Rejection> {
+    let domains::Command::Tickets(OrderCommand::Checkout(checkout)) = &issued.command else {
+        return None;
+    };
+    let (buyer, limit) = (issued.by.user, QUEUED_CHECKOUTS_PER_BUYER_MAX);
+    if !domains.origins.counts(checkout.event_id, buyer) {
+        return None;
+    }
+    let Domains { orders, sales, .. } = domains;
+    let checked = orders.check_own_queue(sales, (buyer, checkout), limit);
+    checked.err().map(Into::into)
 }
 
 /// A draft's settings must not show in the rejections of a stranger, which the box office and the room give.

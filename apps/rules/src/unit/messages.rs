@@ -67,6 +67,24 @@ impl Command {
         variant_path(&encoded.unwrap_or_default())
     }
 
+    /// The user for whom the command could begin an obligation. A new domain's commands count until they are listed here.
+    pub(super) fn obliged_user(&self) -> Option<crate::UserId> {
+        use domains::Command::{Acts, Erasure, Handle, Person, Reputation, Units};
+
+        match self {
+            Self::Auction(auction::Command::PlaceBid { bidder, .. }) => Some(*bidder),
+            Self::LotBid(compact) => Some(compact.by.user),
+            Self::Domain(Named(issued)) => match issued.command {
+                // The erasure itself needs the first five.
+                Acts(_) | Erasure(_) | Handle(_) | Person(_) | Reputation(_) | Units(_) => None,
+                _ => Some(issued.by.user),
+            },
+            // A hold binds nobody before its checkout.
+            Self::Auction(_) | Self::BoxOffice(_) | Self::WaitingRoom(_) => None,
+            Self::Prepare(_) | Self::Buyer(_) => None,
+        }
+    }
+
     pub(super) fn adds_data(&self) -> bool {
         use auction::Command as A;
         use box_office::Command as B;

@@ -11,7 +11,7 @@ use app_rules::accounts::person::{
     PersonQuery, SetPerson, ShowAccessCode, Subject,
 };
 use app_rules::auctions::auction::Actor;
-use app_rules::domains::{Command, DomainQuery, Done, Task, decode_task, encode_result};
+use app_rules::domains::{Answer, Command, DomainQuery, Done, Task, decode_task, encode_result};
 use app_rules::payments::payment::{
     self, DisputeState, ProviderDispute, ProviderRefund, ProviderRefundState, Reversals, TaskResult,
 };
@@ -496,7 +496,13 @@ impl Life {
             let by = Actor::new(host(), true);
             for partition in self.grid.layout.iter() {
                 let query = app_rules::Query::Domain(Named(question.clone().with_caller(by)));
-                let answer = self.grid.state(partition).space().query(&query);
+                let mut answer = self.grid.state(partition).space().query(&query);
+                // A later addition to the answer, which is derived from its orders and never stored.
+                if let app_rules::Answer::Domain(Named(Answer::Tickets(order::Answer::Own(own)))) =
+                    &mut answer
+                {
+                    own.cancelled_tickets.clear();
+                }
                 self.grid
                     .add_to_hash(&codec::encode(&query).expect("plain"));
                 self.grid

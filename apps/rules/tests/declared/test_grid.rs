@@ -46,6 +46,8 @@ pub(crate) struct TestGrid {
     pub(crate) last_key: u128,
     /// The skips apply only to the next entry.
     pub(crate) directives: Directives,
+    /// The mark of an outage, for the next entry.
+    pub(crate) outage_ends_at: Option<Timestamp>,
     /// Each partition's wallet postings, with the index of their entry.
     pub(crate) postings: Vec<Vec<(u64, wallet::Posted)>>,
     /// A running hash of all stored bytes, if the test enables it.
@@ -63,6 +65,7 @@ impl TestGrid {
             is_checked: true,
             last_key: 0,
             directives: Directives::default(),
+            outage_ends_at: None,
             postings: vec![Vec::new(); PARTITIONS as usize],
             hasher: None,
         }
@@ -101,6 +104,9 @@ impl TestGrid {
             body,
         }));
         let mut bytes = entry.encode().expect("plain");
+        if let Some(ends_at) = self.outage_ends_at.take() {
+            bytes = grid_core::outage::mark(&bytes, ends_at).expect("plain");
+        }
         if self.directives != Directives::default() {
             bytes = self.directives.add_to(&bytes).expect("plain");
             self.directives.skips.clear();

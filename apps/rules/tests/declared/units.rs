@@ -74,6 +74,7 @@ fn call(garage: &str, name: &str, input: &Value) -> units::Command {
         roles: Role::ALL.into_iter().collect(),
         own_roles: Vec::new(),
         claims: String::new(),
+        is_service: false,
     })
 }
 

@@ -76,7 +76,7 @@ impl<'a> RealSale<'a> {
                 phone: None,
             };
             let reputation = Default::default();
-            real.apply_ok(paddle, Command::Enrol(Enrol { sent, reputation }));
+            real.apply_ok(paddle, Command::Enrol(Enrol::new(sent, reputation)));
         }
         real
     }

@@ -27,6 +27,8 @@ pub(crate) enum Request {
     FeatureLevel(u16),
     /// A tick at this time.
     Tick(Timestamp),
+    /// The next entry follows an outage, and gives clients until this time.
+    Outage(Timestamp),
     Command(Box<Command>),
     Query(Query),
     Deadline,
@@ -152,6 +154,7 @@ pub(crate) fn read_request(
     let request = match command.name.as_str() {
         "at" => Request::Tick(time(args.next("time")?)?),
         "clock" => Request::Clock(time(args.next("time")?)?),
+        "outage" => Request::Outage(time(args.next("time")?)?),
         "deadline" => Request::Deadline,
         "rules" => Request::FeatureLevel(args.next("rules")?.parse()?),
         "room" | "join" | "leave" | "open" | "pause" | "resume" | "rate" => {

@@ -421,6 +421,7 @@ fn account_command(random: &mut Random, user: UserId) -> (Uuid, Command) {
             moves_in: None,
             links: None,
             consent: None,
+            registration: None,
         }))),
         _ => of_account(AccountCommand::Seen(session_id)),
     }

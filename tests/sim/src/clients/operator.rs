@@ -68,6 +68,7 @@ pub(super) fn call(user: UserId, to: &Address, name: &str, input: &Value) -> (Uu
         roles: [Role::Anyone, role].into_iter().collect(),
         own_roles: Vec::new(),
         claims: String::new(),
+        is_service: false,
     });
     (to.key, domain_command(Actor::new(user, false), call.into()))
 }

@@ -201,6 +201,9 @@ impl SaleText {
             CorrectionKind::BelowReserve => "sells it below its reserve".to_owned(),
             CorrectionKind::WrittenBid => "enters a written bid".to_owned(),
             CorrectionKind::BidWithdrawal => "withdraws a bid".to_owned(),
+            CorrectionKind::SimilarAccount => {
+                "registers with the details of somebody else".to_owned()
+            }
             CorrectionKind::PaddleNumber => "chooses the paddle's number".to_owned(),
             CorrectionKind::EarlyInvoice => format!("issues invoice {number} early"),
             CorrectionKind::Credit => format!("takes lots off invoice {number}"),

@@ -218,6 +218,9 @@ impl AccountCommand {
         use AccountChange::{DisableTotp, EnableTotp, RecoveryCodes};
 
         match self {
+            Self::Enter(enter) if enter.registration.is_some() => {
+                crate::feature_level::LEVEL_PERSONS
+            }
             Self::Enter(enter) if enter.session.has_second_factor || enter.consent.is_some() => {
                 LEVEL_ACCESS_CONTROL
             }
@@ -263,6 +266,29 @@ pub struct Enter {
     /// The version of the terms that the user accepts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consent: Option<String>,
+    /// Applies only if the login creates the account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registration: Option<Registration>,
+}
+
+/// The further fields of the registration form.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Registration {
+    /// The parts of [`Enter::name`].
+    pub name_parts: Option<NameParts>,
+    /// A login name whose handle the user has claimed.
+    pub login: Option<Identifier>,
+    /// A phone number that no code has confirmed.
+    pub phone: Option<String>,
+}
+
+/// A name as it was given at registration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct NameParts {
+    /// The first name.
+    pub first_name: String,
+    /// The surname.
+    pub surname: String,
 }
 
 /// A credential that a gateway has checked. It must still belong to the account when the log entry is applied.

@@ -182,8 +182,15 @@ impl PersonSpace {
         add_once(&mut account.moved_in, enter.moves_in);
         add_once(&mut account.linked, enter.links);
         let address = account.mail.text.clone();
+        let form = enter.registration.filter(|_| is_new).unwrap_or_default();
+        account.login = account.login.or(form.login);
         self.store_account(user, account);
         let stored = self.person_mut(user);
+        if let Some(parts) = form.name_parts {
+            // The form outranks a name that the user gave as a guest.
+            (stored.name, stored.name_parts) = (None, Some(Box::new(parts)));
+        }
+        stored.unconfirmed_phone = stored.unconfirmed_phone.take().or(form.phone);
         stored.name = stored.name.take().or(name);
         stored.language = stored.language.take().or(language);
         if matches!(enter.proof, Proof::Mail(_)) {
@@ -238,6 +245,12 @@ impl PersonSpace {
             }
             AccountChange::Phone(identifier) => {
                 account.phone = identifier;
+                if self
+                    .person(user)
+                    .is_some_and(|it| it.unconfirmed_phone.is_some())
+                {
+                    self.person_mut(user).unconfirmed_phone = None;
+                }
                 AccountPart::Phone
             }
             AccountChange::Login(identifier) => {

@@ -211,11 +211,13 @@ pub enum MailKind {
     PayoutCorrected,
     /// The time to pay for an order is over, and its seats are on sale again.
     PaymentExpired,
+    /// A refund for an event of the recipient has failed, and needs the staff.
+    RefundFailed,
 }
 
 impl MailKind {
     /// Every type, in declaration order.
-    pub const ALL: [Self; 67] = [
+    pub const ALL: [Self; 68] = [
         Self::Code,
         Self::TicketsReady,
         Self::TicketReceived,
@@ -283,6 +285,7 @@ impl MailKind {
         Self::PaymentReversed,
         Self::PayoutCorrected,
         Self::PaymentExpired,
+        Self::RefundFailed,
     ];
 
     /// The lowest feature level at which a cross-partition message may carry this type.
@@ -314,6 +317,7 @@ impl MailKind {
             | Self::PaymentReversed
             | Self::PayoutCorrected => LEVEL_REPAIRS,
             Self::PaymentExpired => LEVEL_CHECKOUT_QUEUE,
+            Self::RefundFailed => crate::feature_level::LEVEL_PERSONS,
             _ => LEVEL_ACCOUNTS,
         }
     }
@@ -450,6 +454,7 @@ impl MailKind {
             | Self::LotResultChanged
             | Self::PaymentReversed
             | Self::PayoutCorrected
+            | Self::RefundFailed
             | Self::StatementIssued => None,
             Self::Outbid | Self::LeadingAgain => Some(Subject::Outbid),
             Self::Won

@@ -239,6 +239,12 @@ pub struct Person {
     /// The name and address from the identity provider, as a fallback for the profile. Filled in by the gateway.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<LoginProfile>,
+    /// The first name and the surname from the registration, until the name is changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name_parts: Option<Box<NameParts>>,
+    /// The phone number from the registration, until `change_account` confirms, replaces or removes it. It cannot log in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unconfirmed_phone: Option<String>,
 }
 
 impl Person {

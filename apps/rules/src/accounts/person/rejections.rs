@@ -42,9 +42,9 @@ rejections! {
     #[error("this is the last manager: give the role manager to another account first")]
     LastManager {} => "last_manager",
     /// The user cannot be erased yet.
-    #[error("this user has a binding bid, or owes or is owed money in a sale: settle that first")]
+    #[error("this user has a binding bid, a lot on offer, an unfinished payment or refund, or owes or is owed money in a sale: settle that first")]
     ObligationsOpen {
-        /// The titles of the sales concerned.
+        /// The titles of the sales and auctions concerned.
         sales: Vec<String>,
     } => "obligations_open",
     /// The server is overloaded; nothing was changed.

@@ -247,6 +247,9 @@ impl PersonSpace {
         if let Some(muted) = command.muted_push {
             stored.muted_push = muted;
         }
+        if stored.name != before.name {
+            stored.name_parts = None;
+        }
         if stored.name.is_none() {
             stored.ticket_names.clear();
         }

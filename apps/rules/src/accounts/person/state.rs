@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{
-    Account, CODE_TTL_MS, CODES_MAX, Consent, Mail, Notification, Person, Subject, Subscription,
-    TicketName,
+    Account, CODE_TTL_MS, CODES_MAX, Consent, Mail, NameParts, Notification, Person, Subject,
+    Subscription, TicketName,
 };
 use crate::common::named::is_default;
 use crate::ids::EventId;
@@ -64,6 +64,11 @@ pub(super) struct StoredUser {
     /// Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) ticket_names: Vec<TicketName>,
+    /// Until `name` changes. Since feature level 37, as is `unconfirmed_phone`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) name_parts: Option<Box<NameParts>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unconfirmed_phone: Option<String>,
 }
 
 /// A browser's push subscription.
@@ -121,6 +126,8 @@ impl StoredUser {
             ticket_names: self.ticket_names.iter().filter(is_other).cloned().collect(),
             consents: self.consents.clone(),
             login: None,
+            name_parts: self.name_parts.clone(),
+            unconfirmed_phone: self.unconfirmed_phone.clone(),
         }
     }
 

@@ -1,13 +1,18 @@
 //! Accepts and withdraws bids, and extends an auction after a late bid.
 
+use std::collections::BTreeMap;
+
 use grid_core::Timestamp;
 
-use super::messages::{BIDS_MAX, Change, Rejection, Reply, Status, WithdrawalPolicy};
+use super::messages::{BIDS_MAX, Change, Outcome, Rejection, Reply, Status, WithdrawalPolicy};
 use super::space::AuctionSpace;
 use super::state::{Auction, Bid, auction_mut};
 use crate::ids::{Actor, AuctionId, BidId, UserId};
 use crate::messages::Context;
 use crate::money::AMOUNT_MINOR_MAX;
+
+/// The most auctions of one partition that a rejected erasure names.
+const TITLES_MAX: usize = 20;
 
 impl Auction {
     /// Validates a bid. The checks run in this order: the auction is open, the bidder is neither the host nor the
@@ -49,6 +54,29 @@ impl Auction {
 }
 
 impl AuctionSpace {
+    /// The titles of the auctions that a user can still win, and of those won that `awaits_invoice`, given their end.
+    pub(crate) fn titles_binding(
+        &self,
+        user: UserId,
+        awaits_invoice: impl Fn(AuctionId, Timestamp) -> bool,
+    ) -> impl Iterator<Item = String> {
+        let binding = |(auction_id, position): (AuctionId, u32)| {
+            let auction = self.auction(auction_id)?;
+            let leads = auction.leader == Some(position);
+            let is_binding = match auction.outcome {
+                Some(Outcome::Sold { .. }) => leads && awaits_invoice(auction_id, auction.end_time),
+                _ if !auction.is_unfinished() => false,
+                _ if auction.terms.withdrawal == WithdrawalPolicy::Forbidden => leads,
+                // It leads again if the higher bids are withdrawn.
+                _ => !auction.bids.get(position as usize)?.withdrawn,
+            };
+            is_binding.then_some((auction_id, &auction.terms.title))
+        };
+        let bids = self.index.by_bidder.newest(user, usize::MAX);
+        let titles: BTreeMap<_, _> = bids.filter_map(binding).collect();
+        titles.into_values().take(TITLES_MAX).cloned()
+    }
+
     pub(super) fn place_bid(
         &mut self,
         context: Context,
@@ -94,23 +122,18 @@ impl AuctionSpace {
             bids: auction.active_bids,
             reserve_met: auction.reserve_met(),
         });
-        if let Some(end_time) = auction.extended_end(now) {
-            let before = auction.deadline();
-            auction.end_time = end_time;
+        let extended_end = auction.extended_end(now);
+        let end_time = extended_end.unwrap_or(auction.end_time);
+        if extended_end.is_some() {
             auction.extensions += 1;
-            self.index.reschedule(auction_id, before, Some(end_time));
-            context.emit(Change::AuctionExtended {
-                auction_id,
-                end_time,
-                extensions: auction.extensions,
-            });
+            self.move_end(context, auction_id, end_time);
         }
         Ok(Reply::BidPlaced {
             bid_id,
             amount,
             rank: 1,
             minimum_next,
-            end_time: auction.end_time,
+            end_time,
         })
     }
 

@@ -75,9 +75,6 @@ impl Auction {
         if self.extensions > extensions_max {
             return Err(format!("extended {} times", self.extensions));
         }
-        if self.extensions == 0 && self.end_time != self.terms.end_time {
-            return Err("the end moved without an extension".to_owned());
-        }
         Ok(())
     }
 

@@ -8,6 +8,7 @@ use super::messages::{Change, NewAuction, NewItem, Outcome, Rejection, Reply, St
 use super::space::AuctionSpace;
 use super::state::{Auction, Item, auction_mut};
 use super::terms;
+use crate::common::outage;
 use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, AuctionId, UserId};
 use crate::messages::Context;
@@ -171,12 +172,32 @@ impl AuctionSpace {
                 let start_time = auction.start_time;
                 self.open(context, auction_id, start_time);
             }
-            Status::Open => {
-                let outcome = auction.outcome_now();
-                self.end(context, auction_id, outcome);
-            }
+            Status::Open => match outage::postponed(context, auction.end_without_outages()) {
+                Some(end_time) => self.move_end(context, auction_id, end_time),
+                None => {
+                    let outcome = auction.outcome_now();
+                    self.end(context, auction_id, outcome);
+                }
+            },
             Status::Ended | Status::Cancelled => {}
         }
+    }
+
+    pub(super) fn move_end(
+        &mut self,
+        context: Context,
+        auction_id: AuctionId,
+        end_time: Timestamp,
+    ) {
+        let auction = auction_mut(&mut self.slots, auction_id);
+        let before = auction.deadline();
+        auction.end_time = end_time;
+        self.index.reschedule(auction_id, before, Some(end_time));
+        context.emit(Change::AuctionExtended {
+            auction_id,
+            end_time,
+            extensions: auction.extensions,
+        });
     }
 
     fn open(&mut self, context: Context, auction_id: AuctionId, start_time: Timestamp) {

@@ -75,6 +75,13 @@ impl Auction {
         }
     }
 
+    /// The latest end that the terms and the extensions by bids allow.
+    pub(super) fn end_without_outages(&self) -> Timestamp {
+        let extend_ms = self.terms.soft_close.map_or(0, |rule| rule.extend_ms);
+        let latest = self.terms.end_time + extend_ms.saturating_mul(self.extensions.into());
+        latest.min(self.end_time)
+    }
+
     pub(super) fn is_unfinished(&self) -> bool {
         self.deadline().is_some()
     }

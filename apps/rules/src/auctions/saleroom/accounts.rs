@@ -8,11 +8,10 @@ use uuid::Uuid;
 
 use super::messages::{
     ConsignorDetails, Contact, Invoice, InvoicePayment, InvoiceSeller, Party, RecordedPayment,
-    Rejection, Settlement, Statement, TaxRate,
+    Settlement, Statement, TaxRate,
 };
 use crate::common::named::is_default;
 use crate::ids::UserId;
-use crate::payments::billing::PaymentMethod;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredInvoice {
@@ -99,32 +98,6 @@ pub(super) fn paid_back(log: &[RecordedPayment]) -> i64 {
         .iter()
         .filter(|it| (it.amount.minor < 0) != it.is_reversal);
     entries.map(|it| -it.amount.minor).sum()
-}
-
-/// The method of the bookings that a counter-entry cancels. No money moves, so any other method would leave two tills wrong.
-///
-/// Released clients name any method, so `named` only chooses among those with enough bookings.
-pub(super) fn reversed_method(
-    log: &[RecordedPayment],
-    is_paid_back: bool,
-    minor: i64,
-    named: PaymentMethod,
-) -> Result<PaymentMethod, Rejection> {
-    let sign = if is_paid_back { -1 } else { 1 };
-    let is_of_kind = |it: &&RecordedPayment| (sign * it.amount.minor > 0) != it.is_reversal;
-    let mut booked = BTreeMap::<PaymentMethod, i64>::new();
-    for entry in log.iter().filter(is_of_kind) {
-        *booked.entry(entry.method).or_default() += sign * entry.amount.minor;
-    }
-    let originals = log
-        .iter()
-        .filter(is_of_kind)
-        .filter(|it| booked[&it.method] >= minor);
-    let original = originals.max_by_key(|it| (it.method == named, sign * it.amount.minor == minor));
-    original.map(|it| it.method).ok_or_else(|| {
-        let text = "amount: more than was booked with one method; reverse each booking separately";
-        Rejection::Invalid(text.to_owned())
-    })
 }
 
 /// A payment at the provider.

@@ -402,6 +402,7 @@ impl Sale {
             contact: self.bidder(paddle).contact.clone(),
             reputation: self.bidder(paddle).reputation,
             uninvoiced: self.lots_to_invoice_early(paddle).len() as u32,
+            similar: self.similar_to(paddle),
         };
         SalePaddles {
             total: self.paddles.len() as u32,

@@ -89,10 +89,14 @@ impl Sale {
         is_open.then_some(()).ok_or(Rejection::LotNotOpen {})
     }
 
+    /// Under any of the person's IDs.
     pub(super) fn is_seller_or_staff(&self, user: UserId, number: u32) -> bool {
         let lot = self.lot(number);
         let consignor = lot.consignor.and_then(|number| self.consignor(number).user);
-        self.is_run_by(user) || self.seller(lot) == user || consignor == Some(user)
+        let is_involved =
+            |id: &UserId| self.is_run_by(*id) || self.seller(lot) == *id || consignor == Some(*id);
+        let bidder = self.paddles.get(&user).map(|paddle| self.bidder(*paddle));
+        is_involved(&user) || bidder.is_some_and(|it| it.other_ids.iter().any(is_involved))
     }
 
     /// The paddle with which a user may bid on a lot.
@@ -114,6 +118,9 @@ impl Sale {
     }
 
     pub(super) fn count_offer(&mut self, number: u32, paddle: u32) {
+        if self.bidder(paddle).erased_by.is_some() {
+            self.bidder_mut(paddle).erased_by = None;
+        }
         if !self.bidder(paddle).bid_on.contains(&number) {
             self.offers += 1;
             self.bidder_mut(paddle).bid_on.insert(number);

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::accounts::{Consignor, StoredStatement, paid_back, reversed_method};
+use super::accounts::{Consignor, StoredStatement, paid_back};
 use super::checks::{self, CODE_BYTES_MAX, amount, batch_size, require};
 use super::cost::LotRates;
 use super::lot_state::Lot;
@@ -24,7 +24,7 @@ use super::messages::{
 use super::notifications::check_queues;
 use super::state::{Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_RECOVERY, LEVEL_REPAIRS};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::fold_code;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -350,11 +350,15 @@ impl Sale {
                 .bookable(request)
                 .or_else(|rule| checks::invalid(&field, rule))?;
             let minor = amount(&field, (payout.amount, self.terms.currency), range)?;
-            let mut method = request.method;
-            if request.is_reversal && context.feature_level() >= LEVEL_RECOVERY {
-                method = reversed_method(&account.payouts, request.is_repayment, minor, method)?;
-            }
-            methods.push(method);
+            let requested = super::bookings::Requested {
+                by,
+                is_reversal: request.is_reversal,
+                is_paid_back: request.is_repayment,
+                minor,
+                method: request.method,
+                reverses: payout.reverses,
+            };
+            methods.push(requested.resolve(context, &account.payouts)?);
             consignors.push(number);
         }
         check_queues(context)?;
@@ -366,7 +370,9 @@ impl Sale {
             true => Some(CorrectionKind::PayoutReversal),
             false => request.is_repayment.then_some(CorrectionKind::Repayment),
         };
-        for ((&consignor, payout), method) in consignors.iter().zip(&request.payouts).zip(methods) {
+        for ((&consignor, payout), (method, reverses)) in
+            consignors.iter().zip(&request.payouts).zip(methods)
+        {
             let (at, amount) = (context.now().into(), self.money(sign * payout.amount.minor));
             let number = self.change_consignor(consignor, |account| {
                 let reference = request.reference.clone();
@@ -379,6 +385,7 @@ impl Sale {
                     reference,
                     is_reversal: request.is_reversal,
                     is_goodwill: false,
+                    reverses,
                 });
                 account.payouts.len() as u32
             });
@@ -411,6 +418,7 @@ impl Sale {
             amount,
             method,
             is_reversal,
+            reverses,
             ..
         } = self.consignor(consignor).payouts[number as usize - 1];
         let sale_id = self.sale_id;
@@ -423,6 +431,7 @@ impl Sale {
             amount,
             method,
             is_reversal,
+            reverses,
         }
     }
 

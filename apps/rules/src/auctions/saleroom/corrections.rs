@@ -71,10 +71,15 @@ impl Sale {
             previous_paddle: None,
             amount: None,
             reason: None,
+            similar: Vec::new(),
         }
     }
 
     pub(super) fn append_to_log(&mut self, context: Context, correction: Correction) {
+        // Bidders cause flags, and must not push the staff's entries out. The list of paddles shows them.
+        if correction.kind == CorrectionKind::SimilarAccount {
+            return context.emit(Change::Corrected(correction));
+        }
         if self.corrections.len() >= CORRECTIONS_KEPT_MAX {
             self.corrections.pop_front();
         }

@@ -8,15 +8,17 @@ use super::deposits::DEPOSIT_NOTE;
 use super::invoices::{InvoiceRecipient, total_of};
 use super::lot_state::PROMOTER;
 use super::messages::{
-    CorrectInvoice, CorrectionKind, CreditInvoice, CreditReason, Exemption, InvoiceLine,
-    InvoiceState, LotEvent, LotState, PaidWith, Rejection, SetExemption,
+    CorrectInvoice, CorrectionKind, CreditInvoice, CreditReason, InvoiceLine, InvoiceState,
+    LotEvent, LotState, PaidWith, Rejection,
 };
 use super::notifications::check_queues;
 use super::state::Sale;
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_RECOVERY, LEVEL_REPAIRS};
-use crate::ids::{Actor, UserId};
+use crate::feature_level::{
+    LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_PERSONS, LEVEL_RECOVERY, LEVEL_REPAIRS,
+};
+use crate::ids::Actor;
 use crate::messages::Context;
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::Movement;
@@ -226,11 +228,22 @@ impl Sale {
         new
     }
 
-    fn replace_open(&mut self, context: Context, number: u32, to: InvoiceRecipient) -> u32 {
+    pub(super) fn replace_open(
+        &mut self,
+        context: Context,
+        number: u32,
+        to: InvoiceRecipient,
+    ) -> u32 {
         let (paddle, due_at) = (to.paddle, self.stored_invoice(number).invoice.due_at);
+        // The buyer must not be asked for money that they have already paid.
+        let notifies_later = context.feature_level() >= LEVEL_PERSONS
+            && self.stored_invoice(number).prepayments.sum() > 0;
         let new = self.replace(context, number, |sale, context, lines| {
             let lots: Vec<u32> = lines.iter().map(|line| line.lot).collect();
-            sale.issue_invoice(context, to, &lots, due_at)
+            match notifies_later {
+                true => sale.add_open_invoice(context, to, &lots, due_at),
+                false => sale.issue_invoice(context, to, &lots, due_at),
+            }
         });
         if self.bidder(paddle).deposit_for == Some(number) {
             self.bidder_mut(paddle).deposit_for = Some(new);
@@ -241,6 +254,13 @@ impl Sale {
             self.emit_invoice(context, new);
         }
         self.apply_lower_total(context, new);
+        if notifies_later {
+            let kind = match self.stored_invoice(new).invoice.state {
+                InvoiceState::Open => MailKind::InvoiceReminder,
+                _ => MailKind::InvoiceCorrected,
+            };
+            self.notify_buyer(context, new, kind);
+        }
         new
     }
 
@@ -273,57 +293,6 @@ impl Sale {
         }
         self.notify_buyer(context, new, MailKind::InvoiceCorrected);
         new
-    }
-
-    pub(super) fn set_exemption(
-        &mut self,
-        context: Context,
-        by: UserId,
-        request: SetExemption,
-    ) -> Result<(), Rejection> {
-        let (paddle, bidder) = (request.paddle, self.find_bidder(request.paddle)?);
-        let rule = "this sale was published before buyers could be exempt";
-        require(self.has_consignment_rules, "exemption", rule)?;
-        let is_open =
-            |number: &u32| self.stored_invoice(*number).invoice.state == InvoiceState::Open;
-        let open: Vec<u32> = bidder.invoices.iter().copied().filter(is_open).collect();
-        open.iter()
-            .try_for_each(|number| self.stored_invoice(*number).check_open())?;
-        let rule = "the bidder has no open invoice, and a paid invoice keeps its amounts";
-        require(!bidder.is_closed || !open.is_empty(), "paddle", rule)?;
-        if request.exemption == Some(Exemption::IntraCommunity) {
-            let mut billings = open
-                .iter()
-                .flat_map(|number| &self.stored_invoice(*number).billing)
-                .chain(&bidder.billing);
-            let has_tax_ids = self.terms.issuer.tax_id.is_some()
-                && billings.all(|billing| billing.tax_id.is_some());
-            require(
-                has_tax_ids,
-                "exemption",
-                "it needs the VAT numbers of the buyer and of the issuer",
-            )?;
-        }
-        if bidder.exemption == request.exemption {
-            return Ok(());
-        }
-        check_queues(context)?;
-        self.bidder_mut(paddle).exemption = request.exemption;
-        self.emit_paddle(context, paddle);
-        for number in open {
-            let exemption = request.exemption;
-            self.replace_open(
-                context,
-                number,
-                InvoiceRecipient {
-                    exemption,
-                    ..self.recipient_of(number)
-                },
-            );
-        }
-        self.set_off_refunds(context, paddle);
-        self.log(context, by, CorrectionKind::Exemption, Some(paddle));
-        Ok(())
     }
 
     pub(super) fn credit_invoice(

@@ -9,6 +9,7 @@ use super::notifications::check_queues;
 use super::state::{Recipients, Sale, Timer};
 use crate::accounts::follow::messages::LOT_REMINDER_MS;
 use crate::accounts::person::messages::MailKind;
+use crate::common::outage;
 use crate::ids::UserId;
 use crate::messages::Context;
 
@@ -115,9 +116,13 @@ impl Sale {
         if self.is_cancelled || lot.state == LotState::HeldBack || lot.is_live() {
             return self.withdraw_lot(context, number);
         }
-        if is_late {
+        let postponed = match context.outage_ends_at() {
+            Some(_) if lot.late < LATE_EXTENSIONS_MAX => outage::postponed(context, lot.ends_at),
+            _ => is_late.then(|| now + LATE_EXTENSION_MS),
+        };
+        if let Some(ends_at) = postponed {
             self.change_end(number, now, |lot| {
-                (lot.ends_at, lot.late) = (now + LATE_EXTENSION_MS, lot.late + 1);
+                (lot.ends_at, lot.late) = (ends_at.max(lot.ends_at), lot.late + 1);
             });
             return self.add_step(context, number, LotEvent::EndedLate, None);
         }

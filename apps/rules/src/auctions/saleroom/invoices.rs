@@ -198,6 +198,18 @@ impl Sale {
         lots: &[u32],
         due_at: Option<Moment>,
     ) -> u32 {
+        let number = self.add_open_invoice(context, to, lots, due_at);
+        self.notify_buyer(context, number, MailKind::InvoiceIssued);
+        number
+    }
+
+    pub(super) fn add_open_invoice(
+        &mut self,
+        context: Context,
+        to: InvoiceRecipient,
+        lots: &[u32],
+        due_at: Option<Moment>,
+    ) -> u32 {
         let lines = self.lines_for(&to, lots);
         let due_at = due_at.map_or(context.now() + 2 * self.half_period_ms(), |at| at.0);
         let (now, number) = (context.now(), self.add_document(context, to, lines));
@@ -205,7 +217,6 @@ impl Sale {
         invoice.due = invoice.total;
         self.set_due(number, due_at, now);
         self.emit_invoice(context, number);
-        self.notify_buyer(context, number, MailKind::InvoiceIssued);
         number
     }
 

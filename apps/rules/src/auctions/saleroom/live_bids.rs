@@ -128,6 +128,7 @@ impl Sale {
 
     /// Checks a paddle number that the clerk has typed.
     pub(super) fn check_typed_paddle(&self, number: u32, paddle: u32) -> Result<(), Rejection> {
+        self.check_not_erased(paddle)?;
         let bidder = self.find_bidder(paddle)?;
         require(
             bidder.kind != PaddleKind::Room,

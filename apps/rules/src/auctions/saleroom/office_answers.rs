@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::lot_state::Lot;
 use super::messages::{
-    ConsignorDetails, ConsignorLine, LotState, ROWS_MAX, Rejection, SaleConsignors, StatementPage,
+    ConsignorDetails, ConsignorLine, LotState, ROWS_MAX, Rejection, SaleConsignors, SaleStage,
+    StatementPage,
 };
 use super::state::Sale;
 use crate::ids::{Actor, UserId};
@@ -102,7 +103,7 @@ impl Sale {
         })
     }
 
-    /// Whether a user has a bid that can still win, or money to pay or to receive.
+    /// Whether a user has a bid that can still win, a lot on offer, or money to pay or to receive.
     pub(super) fn has_obligations(&self, user: UserId) -> bool {
         let account = self.consignor_by_code(&user.to_string());
         let is_unpaid = |lot: &Lot| {
@@ -110,10 +111,25 @@ impl Sale {
                 && lot.valid_settlement().is_none()
                 && self.reported_seller(lot) == user
         };
+        // Managers run an erased host's sale.
+        let is_on_offer = |lot: &Lot| {
+            let is_running = self.stage == SaleStage::Open && lot.is_unfinished();
+            is_running && user != self.host && self.reported_seller(lot) == user
+        };
+        // An outbid paddle leads again if the higher bids are withdrawn.
+        let has_offer = |paddle: u32| {
+            let mut lots = self
+                .bidder(paddle)
+                .bid_on
+                .iter()
+                .map(|number| self.lot(*number));
+            lots.any(|lot| lot.is_unfinished() && lot.offers.contains_key(&paddle))
+        };
         let is_seller = account.is_some() || self.sellers.contains_key(&user);
         let is_bound = |&paddle: &u32| {
             self.open_invoices(paddle) > 0
                 || self.has_binding_bids(paddle)
+                || has_offer(paddle)
                 || self.invoice_with_refund_due(paddle).is_some()
                 || self
                     .charges
@@ -121,7 +137,11 @@ impl Sale {
                     .any(|it| it.paddle == paddle && it.refund_pending() > 0)
         };
         account.is_some_and(|number| self.is_open_account(self.consignor(number)))
-            || (is_seller && self.lots.iter().map(|lot| &**lot).any(is_unpaid))
+            || (is_seller
+                && self
+                    .lots
+                    .iter()
+                    .any(|lot| is_unpaid(lot) || is_on_offer(lot)))
             || self.paddles.get(&user).is_some_and(is_bound)
     }
 }

@@ -36,7 +36,7 @@ impl Sale {
     ) -> Result<Paddle, Rejection> {
         use DepositState::{Failed, NotNeeded, Paying};
 
-        let Enrol { sent, reputation } = enrol;
+        let (sent, reputation) = (enrol.sent, enrol.reputation);
         checks::party("billing", &sent.billing)?;
         let contact = Contact {
             mail: sent.mail,
@@ -46,13 +46,8 @@ impl Sale {
         if self.stage != SaleStage::Open || self.is_cancelled {
             return Err(Rejection::SaleNotOpen {});
         }
-        if self.is_run_by(user) {
-            return Err(Rejection::OwnLot {});
-        }
         let existing = self.paddles.get(&user).copied();
-        if existing.is_none() && self.staff_history.contains(&user) {
-            return Err(Rejection::WasStaff {});
-        }
+        self.check_person(user, &enrol.other_ids)?;
         check_queues(context)?;
         let is_trusted = self
             .terms
@@ -77,6 +72,12 @@ impl Sale {
         let before = self.bidder(paddle).contact.clone();
         let (mail, phone) = (contact.mail.or(before.mail), contact.phone.or(before.phone));
         self.replace_contact(paddle, Contact { mail, phone });
+        self.record_person(
+            context,
+            (paddle, user),
+            enrol.other_ids,
+            (enrol.similar, enrol.address),
+        );
         let bidder = self.bidder_mut(paddle);
         if context.feature_level() >= LEVEL_CONSIGNMENT {
             bidder.reputation = Some(reputation.index());
@@ -137,6 +138,7 @@ impl Sale {
         let paddle = self.add_bidder_without_account(PaddleKind::Desk, request.paddle);
         self.replace_billing(paddle, Some(request.billing));
         self.replace_contact(paddle, contact);
+        self.record_person(context, (paddle, by), Vec::new(), (Vec::new(), None));
         self.bidder_mut(paddle).handover = request.handover;
         self.emit_paddle(context, paddle);
         if is_after_sale {

@@ -3,12 +3,14 @@
 //! A recorded payment is not verified by a provider. It must never become money in a wallet, which could be withdrawn at the provider:
 //! its refunds are recorded by hand too, and its proceeds go to the payout list.
 
-use super::accounts::{OnlinePayment, StoredInvoice, paid_back, reversed_method};
+use super::accounts::{OnlinePayment, StoredInvoice, paid_back};
+use super::bookings::Requested;
 use super::checks::{self, CODE_BYTES_MAX, amount, require};
 use super::corrections::MOVE_MS_MAX;
 use super::invoices::total_of;
 use super::messages::{
-    CorrectionKind, InvoiceState, PaidWith, RecordPayment, RecordedPayment, Rejection, SetDueDate,
+    BookingId, CorrectionKind, InvoiceState, PaidWith, RecordPayment, RecordedPayment, Rejection,
+    SetDueDate,
 };
 use super::notifications::check_queues;
 use super::state::{Sale, Timer};
@@ -58,7 +60,12 @@ fn amount_max(
 }
 
 /// The amount that a valid request adds to an invoice's goodwill; negative for a counter-entry.
-fn goodwill_change(context: Context, stored: &StoredInvoice, request: &RecordPayment) -> i64 {
+fn goodwill_change(
+    context: Context,
+    stored: &StoredInvoice,
+    request: &RecordPayment,
+    reverses: Option<BookingId>,
+) -> i64 {
     let (paid, minor) = (&stored.prepayments, request.amount.minor);
     if !request.is_refund || context.feature_level() < LEVEL_RECOVERY {
         return 0;
@@ -70,12 +77,12 @@ fn goodwill_change(context: Context, stored: &StoredInvoice, request: &RecordPay
             && minor < paid.refundable();
         return if is_goodwill { minor } else { 0 };
     }
-    // The request names no entry, so it means the latest refund of its amount, or else the latest of all.
+    // Below feature level 37 a reversal names no entry, and means the latest refund of its amount, or else the latest of all.
     let refunds = paid
         .log
         .iter()
         .filter(|it| it.amount.minor < 0 && !it.is_reversal);
-    let original = refunds.max_by_key(|it| it.amount.minor == -minor);
+    let original = refunds.max_by_key(|it| (Some(it.id()) == reverses, it.amount.minor == -minor));
     match original.is_some_and(|it| it.is_goodwill) {
         true => -minor.min(paid.goodwill),
         false => (paid_back(&paid.log) - paid.goodwill - minor).min(0),
@@ -83,31 +90,32 @@ fn goodwill_change(context: Context, stored: &StoredInvoice, request: &RecordPay
 }
 
 impl Sale {
-    /// The method under which a valid request is booked.
-    fn booked_method(
+    /// See [`Requested::resolve`].
+    fn resolve_booking(
         &self,
         context: Context,
+        by: UserId,
         request: &RecordPayment,
-    ) -> Result<PaymentMethod, Rejection> {
-        if !request.is_reversal || context.feature_level() < LEVEL_RECOVERY {
-            return Ok(request.method);
-        }
+    ) -> Result<(PaymentMethod, Option<BookingId>), Rejection> {
         let stored = self.stored_invoice(request.number);
         let mut log = Vec::new();
         // Money that was carried over was booked on another of the buyer's invoices.
-        if !request.is_refund && stored.prepayments.carried_over() > 0 {
+        if request.is_reversal && !request.is_refund && stored.prepayments.carried_over() > 0 {
             let numbers = self.bidder(stored.invoice.paddle).invoices.iter();
             for &number in numbers.filter(|it| **it != request.number) {
                 log.extend_from_slice(&self.stored_invoice(number).prepayments.log);
             }
         }
         log.extend_from_slice(&stored.prepayments.log);
-        reversed_method(
-            &log,
-            request.is_refund,
-            request.amount.minor,
-            request.method,
-        )
+        let requested = Requested {
+            by,
+            is_reversal: request.is_reversal,
+            is_paid_back: request.is_refund,
+            minor: request.amount.minor,
+            method: request.method,
+            reverses: request.reverses,
+        };
+        requested.resolve(context, &log)
     }
 
     pub(super) fn record_payment(
@@ -122,10 +130,10 @@ impl Sale {
         let is_open = stored.invoice.state == InvoiceState::Open;
         let max = amount_max(context, stored, &request)?;
         let minor = amount("amount", (request.amount, self.terms.currency), 1..=max)?;
-        let method = self.booked_method(context, &request)?;
+        let (method, reverses) = self.resolve_booking(context, by, &request)?;
         let is_reversal = request.is_reversal;
         let is_outgoing = request.is_refund != request.is_reversal;
-        let goodwill = goodwill_change(context, stored, &request);
+        let goodwill = goodwill_change(context, stored, &request, reverses);
         let raises_due = is_outgoing && goodwill == 0 && minor > paid.refund_due;
         let is_last = minor == max && !(is_reversal || raises_due || (is_open && is_outgoing));
         let rule =
@@ -145,6 +153,7 @@ impl Sale {
             reference: request.reference,
             is_reversal,
             is_goodwill: goodwill != 0,
+            reverses,
         };
         let has_bookings = context.feature_level() >= LEVEL_RECOVERY;
         self.change_invoice(number, |stored| {

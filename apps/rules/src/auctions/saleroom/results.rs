@@ -127,6 +127,7 @@ impl Sale {
         lead: Lead,
         billing: Option<Party>,
     ) -> Result<InvoiceRecipient, Rejection> {
+        self.check_not_erased(lead.paddle)?;
         let bidder = self.find_bidder(lead.paddle)?;
         // Correcting an invoice that the deposit has paid needs no second deposit.
         let is_repair = bidder.needs_new_deposit

@@ -112,6 +112,17 @@ impl<'a> Search<'a> {
         matches.then(|| self.words.iter().map(typos).sum())?
     }
 
+    fn not_in_title(&self, label: &str, title: &str) -> u32 {
+        if self.words.is_empty() || self.label.as_ref() == Some(&label_key(label)) {
+            return 0;
+        }
+        let title = folded(title);
+        self.words
+            .iter()
+            .filter(|word| word.typos(&title).is_none())
+            .count() as u32
+    }
+
     fn count_category(&mut self, group: LotGroup) {
         let lots = group.lots;
         let known = self.categories.entry(group.name.to_lowercase());
@@ -169,6 +180,7 @@ impl<'a> Search<'a> {
                 None => LotState::Open,
             },
             mistakes: typos,
+            not_in_title: self.not_in_title("", &terms.title),
             live: None,
         });
     }
@@ -214,6 +226,7 @@ impl<'a> Search<'a> {
                 ends_at: lot.ends_at.into(),
                 state: lot.state,
                 mistakes: typos,
+                not_in_title: self.not_in_title(&lot.entry.label, &lot.entry.title),
                 live: lot.live_status(),
             });
         }
@@ -305,7 +318,7 @@ impl<'a> Search<'a> {
                 LotOrder::Cheapest => price,
                 LotOrder::Dearest => -price,
             };
-            (lot.mistakes, place, lot.id, lot.lot)
+            (lot.mistakes, lot.not_in_title, place, lot.id, lot.lot)
         });
         let end = request.skip + request.limit.unwrap_or(ROWS_DEFAULT).min(ROWS_MAX);
         self.lots.truncate(end.min(SEARCH_RESULTS_MAX) as usize);

@@ -39,7 +39,8 @@ impl Sale {
         let reserve = lot.reserve();
         let eligible = |paddle, maximum| {
             let bidder = self.bidder(paddle);
-            maximum >= reserve && bidder.defaulted == 0 && bidder.kind == PaddleKind::User
+            let can_answer = bidder.kind == PaddleKind::User && bidder.erased_by.is_none();
+            maximum >= reserve && bidder.defaulted == 0 && can_answer
         };
         let rank = |offer: &Offer| (-offer.maximum, offer.step);
         let mut next: Option<(&u32, &Offer)> = None;
@@ -77,6 +78,7 @@ impl Sale {
             "lot",
             "its bidder has not answered the last offer",
         )?;
+        self.check_not_erased(lead.paddle)?;
         let can_answer = self.bidder(lead.paddle).kind == PaddleKind::User;
         require(
             can_answer,

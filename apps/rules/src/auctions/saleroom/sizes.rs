@@ -32,6 +32,8 @@ const CONSIGNOR_BYTES: u64 = 256;
 const SETTLEMENT_BYTES: u64 = 160;
 /// A recorded payment or payout, with its reference.
 const PAYMENT_BYTES: u64 = 192;
+/// Of another ID, or of a flag.
+const LINK_BYTES: u64 = 32;
 /// A recorded payment's copy for SQL, without its reference.
 const BOOKING_BYTES: u64 = 64;
 
@@ -81,6 +83,12 @@ impl StoredInvoice {
     }
 }
 
+impl super::state::Bidder {
+    fn person_bytes(&self) -> u64 {
+        times(self.other_ids.len() + self.similar.len(), LINK_BYTES)
+    }
+}
+
 impl Sale {
     pub(super) fn bytes(&self) -> u64 {
         self.content_bytes
@@ -98,9 +106,11 @@ impl Sale {
                 + times(lot.earlier_bids.len(), OFFER_BYTES)
                 + times(lot.steps.len().saturating_sub(STEPS_KEPT_MAX), STEP_BYTES)
         });
-        let addresses = self
-            .all_bidders()
-            .map(|bidder| billing_bytes(bidder.billing.as_ref()) + contact_bytes(&bidder.contact));
+        let addresses = self.all_bidders().map(|bidder| {
+            billing_bytes(bidder.billing.as_ref())
+                + contact_bytes(&bidder.contact)
+                + bidder.person_bytes()
+        });
         let invoices = self
             .invoices
             .iter()
@@ -148,6 +158,18 @@ impl Sale {
         self.content_bytes += contact_bytes(&contact);
         let before = std::mem::replace(&mut self.bidder_mut(paddle).contact, contact);
         self.content_bytes -= contact_bytes(&before);
+    }
+
+    pub(super) fn replace_person(
+        &mut self,
+        paddle: u32,
+        other_ids: Vec<crate::UserId>,
+        similar: Vec<super::messages::SimilarAccount>,
+    ) {
+        self.content_bytes -= self.bidder(paddle).person_bytes();
+        let bidder = self.bidder_mut(paddle);
+        (bidder.other_ids, bidder.similar) = (other_ids, similar);
+        self.content_bytes += self.bidder(paddle).person_bytes();
     }
 
     /// Replaces a paddle's billing address, and returns the previous one.

@@ -254,13 +254,7 @@ impl SaleroomSpace {
                 }))
             }
             QueryKind::Obligations { user } => {
-                let sales = self
-                    .sales_from(Uuid::nil())
-                    .filter(|sale| sale.has_obligations(*user));
-                let titles = sales
-                    .take(SALES_LISTED_MAX)
-                    .map(|sale| sale.terms.title.clone());
-                Ok(Answer::Obligations(titles.collect()))
+                Ok(Answer::Obligations(self.titles_binding(*user).collect()))
             }
             QueryKind::Find {
                 asked: request,
@@ -279,6 +273,14 @@ impl SaleroomSpace {
                 .visible_to(*by, wanted.sale_id().ok_or_else(no_sale)?)?
                 .answer(*by, wanted),
         }
+    }
+
+    /// The titles of the sales in which a user has obligations.
+    pub(crate) fn titles_binding(&self, user: UserId) -> impl Iterator<Item = String> {
+        self.sales_from(Uuid::nil())
+            .filter(move |sale| sale.has_obligations(user))
+            .take(SALES_LISTED_MAX)
+            .map(|sale| sale.terms.title.clone())
     }
 
     fn list(&self, by: Actor, request: &SalesQuery) -> SaleList {

@@ -204,6 +204,14 @@ pub(super) struct Bidder {
     pub(super) needs_new_deposit: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) lapses: Vec<Lapse>,
+    /// The person's other user IDs at the latest registration. Since feature level 37, as are the next two.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) other_ids: Vec<UserId>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) similar: Vec<super::messages::SimilarAccount>,
+    /// The attempt that has erased the holder, or is about to. Their own next registration or bid removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) erased_by: Option<Uuid>,
 }
 
 impl Bidder {
@@ -230,6 +238,9 @@ impl Bidder {
             kind: PaddleKind::User,
             needs_new_deposit: false,
             lapses: Vec::new(),
+            other_ids: Vec::new(),
+            similar: Vec::new(),
+            erased_by: None,
         }
     }
 }

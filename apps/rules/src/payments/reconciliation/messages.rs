@@ -101,7 +101,7 @@ impl ProviderRecord {
         restore: Restore,
         level: u16,
     ) -> bool {
-        // Only a restored grid that was never released orders money after `state_at`. Otherwise the record may just look older,
+        // Only a restored grid that has not reconciled orders money after `state_at`. Otherwise the record may just look older,
         // by the provider's clock.
         let margin_ms = match ordered_at.0 > restore.state_at {
             true => 0,

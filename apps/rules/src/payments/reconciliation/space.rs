@@ -15,6 +15,7 @@ use crate::auctions::saleroom::SaleroomSpace;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotState, SlotsView, restore_slot};
 use crate::domain::Domain;
+use crate::feature_level::LEVEL_OUTAGES;
 use crate::ids::{Actor, EventId};
 use crate::messages::Context;
 use crate::payments::wallet::WalletSpace;
@@ -59,6 +60,8 @@ pub struct ReconciliationSpace {
 
 /// The domains that take payments.
 struct Payees<'a> {
+    /// Its `state_at` is the start of the first lost period that is not reconciled.
+    restore: Restore,
     wallets: &'a mut WalletSpace,
     sales: &'a mut OnSales,
     orders: &'a mut OrderSpace,
@@ -81,7 +84,8 @@ impl Payees<'_> {
             .starts_at(EventId(record.entity))
             .is_some()
         {
-            self.orders.book_lost(context, self.sales, record)
+            self.orders
+                .book_lost(context, self.sales, (record, self.restore))
         } else {
             let of_sale = self.saleroom.book_lost(context, record);
             of_sale.or_else(|| self.wallets.book_lost(context, record, resolution))
@@ -105,16 +109,25 @@ impl ReconciliationSpace {
         orders: &mut OrderSpace,
         saleroom: &mut SaleroomSpace,
     ) -> Result<Done, Rejection> {
-        let Some(restore) = context.restore().filter(|restore| !restore.is_staging) else {
+        let Some(mut restore) = context.restore().filter(|restore| !restore.is_staging) else {
             return Ok(Done::NotRestored {});
         };
+        let mut progress = self.progress_of(restore);
+        if context.feature_level() >= LEVEL_OUTAGES {
+            restore.state_at = restore.state_at.min(progress.since.0 + PERIOD_MARGIN_MS);
+            // Only a grid that has reconciled sends money, so this tells the other partitions.
+            if matches!(command, Command::Clear(_)) && !progress.is_paying {
+                progress.is_paying = true;
+                self.slots.get_mut(Slot::of(PROGRESS_ID)).progress.0 = Some(progress.clone());
+            }
+        }
         let payees = &mut Payees {
+            restore,
             wallets,
             sales,
             orders,
             saleroom,
         };
-        let mut progress = self.progress_of(restore);
         match command {
             Command::Book(record, resolution) => {
                 return self
@@ -140,7 +153,21 @@ impl ReconciliationSpace {
         Ok(Done::Progress(progress))
     }
 
-    /// The stored progress, in the partition of [`PROGRESS_ID`]. It may be that of an earlier restore.
+    /// Stores the lost period's start with a restored grid's first entry, so that another restore inherits it however soon it comes.
+    pub(crate) fn note_restore(&mut self, context: Context) {
+        if let Some(restore) = context.restore()
+            && !restore.is_staging
+            && context.feature_level() >= LEVEL_OUTAGES
+            && self
+                .progress()
+                .is_none_or(|stored| stored.grid != restore.grid)
+        {
+            let progress = self.progress_of(restore);
+            self.slots.get_mut(Slot::of(PROGRESS_ID)).progress.0 = Some(progress);
+        }
+    }
+
+    /// The stored progress, which only the partition of [`PROGRESS_ID`] has in full. It may be that of an earlier restore.
     #[must_use]
     pub fn progress(&self) -> Option<&Progress> {
         self.slots.get(Slot::of(PROGRESS_ID))?.progress.0.as_ref()

@@ -6,9 +6,27 @@
 use super::books::Account::{Available, Bank};
 use super::messages::{Change, Done, Moved, Movement, RecordWithdrawal, Rejection, WalletOwner};
 use super::space::{Booking, WalletSpace, check_amount, invalid};
-use crate::feature_level::LEVEL_RECOVERY;
+use super::state::{RecordedWithdrawal, Wallet};
+use crate::feature_level::{LEVEL_PERSONS, LEVEL_RECOVERY};
 use crate::ids::UserId;
 use crate::messages::Context;
+
+/// A wallet remembers this many recorded withdrawals. The reversal of an earlier one names no booking.
+const RECORDED_MAX: usize = 20;
+
+impl Wallet {
+    /// The place in `recorded` of the withdrawal that a reversal cancels.
+    fn reversed(&self, by: UserId, command: &RecordWithdrawal) -> Option<usize> {
+        let minor = command.money.minor;
+        let fits = |(_, it): &(usize, &RecordedWithdrawal)| {
+            let is_named = command.reverses.is_none_or(|id| id == it.movement_id);
+            is_named && it.method == command.method && it.minor >= minor
+        };
+        let candidates = self.recorded.iter().enumerate().filter(fits);
+        let best = candidates.max_by_key(|(_, it)| (it.minor == minor, it.by == by));
+        best.map(|(place, _)| place)
+    }
+}
 
 impl WalletSpace {
     pub(crate) fn is_erased(&self, user: UserId) -> bool {
@@ -44,10 +62,18 @@ impl WalletSpace {
     ) -> Result<Done, Rejection> {
         let (user, money) = (command.user, command.money);
         check_amount("money", money)?;
+        let wallet = self
+            .find_person(user)
+            .and_then(|person| person.wallets.get(&money.currency));
+        let reversed = wallet
+            .filter(|_| command.is_reversal)
+            .and_then(|it| it.reversed(by, &command));
+        if command.reverses.is_some() && reversed.is_none() {
+            return Err(invalid(
+                "reverses: with is_reversal, a recent withdrawal with this method and at least this amount",
+            ));
+        }
         let (movement, accounts, minor) = if command.is_reversal {
-            let wallet = self
-                .find_person(user)
-                .and_then(|person| person.wallets.get(&money.currency));
             let recorded = wallet.and_then(|wallet| wallet.withdrawn_by_hand.get(&command.method));
             if recorded.copied().unwrap_or(0) < money.minor || !self.has_room(user, money) {
                 return Err(invalid(
@@ -68,9 +94,25 @@ impl WalletSpace {
         let withdrawn = wallet.withdrawn_by_hand.entry(command.method).or_default();
         *withdrawn = withdrawn.saturating_add(minor);
         let movement_id = context.mint_id();
+        let (method, mut note) = (command.method, command.method.as_str().to_owned());
+        if let Some(original) = reversed.and_then(|place| wallet.recorded.get_mut(place)) {
+            original.minor += minor;
+            // The view `manual_bookings` reads this note.
+            note = format!("{note}, reverses {}", original.movement_id);
+        } else if !command.is_reversal && context.feature_level() >= LEVEL_PERSONS {
+            if wallet.recorded.len() >= RECORDED_MAX {
+                wallet.recorded.pop_front();
+            }
+            wallet.recorded.push_back(RecordedWithdrawal {
+                movement_id,
+                by,
+                method,
+                minor,
+            });
+        }
         let booking = Booking {
             with: Some(by),
-            note: Some(command.method.as_str().to_owned()),
+            note: Some(note),
             ..Booking::new(movement, movement_id, money, accounts)
         };
         Ok(Done::Moved(Moved {

@@ -82,6 +82,10 @@ pub struct RecordWithdrawal {
     /// Reverses such a record, which was made by mistake. The amount returns to the wallet.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_reversal: bool,
+    /// With `is_reversal`: the `movement_id` of the mistaken record, one of the wallet's last twenty. Defaults to one of that
+    /// method and amount: the caller's own, or else the latest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverses: Option<Uuid>,
 }
 
 /// Abandon a pending payment into the caller's wallet.
@@ -139,6 +143,9 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         match self {
             Self::EndPayment(_) => LEVEL_PAYMENT_TRACKING,
+            Self::RecordWithdrawal(it) if it.reverses.is_some() => {
+                crate::feature_level::LEVEL_PERSONS
+            }
             Self::RecordWithdrawal(_) => LEVEL_RECOVERY,
             _ => LEVEL_DOMAINS,
         }

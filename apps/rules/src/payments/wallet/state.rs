@@ -69,6 +69,18 @@ pub(super) struct Wallet {
     /// For each method, the sum of the withdrawals that were recorded by hand, which limits their reversals.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) withdrawn_by_hand: BTreeMap<PaymentMethod, i64>,
+    /// The latest of those withdrawals, oldest first. Since feature level 37.
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    pub(super) recorded: VecDeque<RecordedWithdrawal>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct RecordedWithdrawal {
+    pub(super) movement_id: Uuid,
+    pub(super) by: UserId,
+    pub(super) method: PaymentMethod,
+    /// The part that is not reversed.
+    pub(super) minor: i64,
 }
 
 /// A recent movement, about 70 bytes.

@@ -194,6 +194,9 @@ impl Event {
         requester: Requester,
         seat_request: &SeatRequest,
     ) -> Result<Seats, Rejection> {
+        if self.settings().is_deleted {
+            return Err(Rejection::EventNotFound);
+        }
         if self.settings().is_draft {
             return Err(Rejection::NotPublished);
         }

@@ -123,7 +123,10 @@ impl BoxOfficeSpace {
             .search(&marks, event_after(looked_upto).or(after));
         let last = read_part(ids, limit, &mut rows, |event_id, rows| {
             let event = self.event(event_id);
-            let event = event.filter(|(event, _)| with_drafts || !event.settings().is_draft);
+            let event = event.filter(|(event, _)| {
+                let settings = event.settings();
+                !settings.is_draft || (with_drafts && !settings.is_deleted)
+            });
             let event = event.filter(|(event, _)| fits(&event.terms));
             rows.extend(event.map(|(event, index)| event_view(event, index)));
         });

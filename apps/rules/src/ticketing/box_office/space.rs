@@ -202,6 +202,10 @@ impl BoxOfficeSpace {
         }
     }
 
+    pub(crate) fn next_expiry(&self) -> Option<(Timestamp, EventId, HoldId)> {
+        self.expiries.first()
+    }
+
     /// Returns the seats of the earliest expiring hold.
     pub(crate) fn fire_next(&mut self, context: Context) -> Option<(EventId, HoldId)> {
         let (_, event_id, hold_id) = self.expiries.first()?;

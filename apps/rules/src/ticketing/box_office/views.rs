@@ -31,7 +31,8 @@ impl BoxOfficeSpace {
 
     /// The caller's rights in an event; `None` if there is no such event.
     pub(crate) fn rights(&self, event_id: EventId, by: Actor) -> Option<Rights> {
-        self.event(event_id).map(|(event, _)| event.rights(by))
+        let (event, _) = self.event(event_id)?;
+        (!event.settings().is_deleted).then(|| event.rights(by))
     }
 
     pub(crate) fn has_right(&self, event_id: EventId, by: Actor, right: Right) -> bool {
@@ -195,6 +196,9 @@ impl BoxOfficeSpace {
 
 impl Event {
     fn rights(&self, by: Actor) -> Rights {
+        if self.settings().is_deleted {
+            return Rights::new();
+        }
         let is_host = by.user == self.head.host;
         if by.is_manager || (is_host && !by.lacks_host_role) {
             return Right::ALL.into();

@@ -100,9 +100,7 @@ impl OrderSpace {
         let orders = person
             .into_iter()
             .flat_map(|person| person.orders.iter().rev());
-        OwnOrders {
-            orders: orders.map(|Named(order)| (**order).clone()).collect(),
-        }
+        Vec::from_iter(orders.map(|Named(order)| (**order).clone())).into()
     }
 
     fn of_event(&self, request: OrdersQuery) -> EventOrders {

@@ -158,7 +158,8 @@ impl OrderSpace {
             let now = context.now();
             let hold = sales.box_office.open_hold(event_id, *hold_id, buyer, now)?;
             let running = self.deadline_of(&hold, now);
-            let deadline = running.unwrap_or_else(|| Deadline::of_first_checkout(&hold));
+            let deadline =
+                running.unwrap_or_else(|| Deadline::of_first_checkout(sales, &hold, now));
             let basket = basket.get_or_insert(Basket {
                 total: Money {
                     minor: 0,
@@ -269,7 +270,7 @@ impl OrderSpace {
         let order = self.order(event_id, hold.hold_id);
         let (order, until) = if queues_checkouts(context) {
             // After a second edit, the replaced order names the newest hold, so that the basket keeps its deadlines.
-            let order = order.or_else(|| self.order_replaced_by(hold));
+            let order = order.or_else(|| self.order_replaced_by((hold.event_id, hold.hold_id)));
             let deadline = self.deadline_of(hold, context.now());
             (order, deadline.map(|deadline| deadline.pay_until))
         } else {

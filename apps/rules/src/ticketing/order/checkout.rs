@@ -136,7 +136,9 @@ impl OrderSpace {
         let Some((number, order)) = self.order(event_id, order_id) else {
             return;
         };
+        let failed = order.failed_refunds();
         self.apply_provider_result(context, sales, (number, order.clone()), (task, result));
+        self.notify_of_failed_refund(context, sales, (event_id, order_id), failed);
         if let Some(scope) = next_query {
             self.query_again(context, (event_id, order_id), scope);
         }

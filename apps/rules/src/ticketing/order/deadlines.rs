@@ -4,8 +4,9 @@
 //!   hold's expiry ──5 min──► pay_until ──moved by each wait for a page, 10 min in all──► final_deadline
 //! ```
 //!
-//! The first checkout fixes both deadlines. An edit moves the seats to a new hold, which expires at `pay_until`; the replaced order
-//! names that hold, and keeps the final deadline for the next checkout.
+//! With an event's `pay_minutes`, `pay_until` counts from the first checkout instead. That checkout fixes both deadlines.
+//! An edit moves the seats to a new hold, which expires at `pay_until`; the replaced order names that hold,
+//! and keeps the final deadline for the next checkout.
 //!
 //! The hold's expiry is the only timer. It is [`Deadline::page_due`] while the order waits for its page, and includes the grace
 //! only while a page exists on which the buyer may have paid.
@@ -16,6 +17,7 @@ use super::messages::{CHECKOUT_EXTENSION_MS, PAYMENT_GRACE_MS, QUEUE_WAIT_MS_MAX
 use super::model::{Order, Stage};
 use super::space::{OrderSpace, queues_checkouts};
 use crate::accounts::person::{Mail, MailKind, Notice};
+use crate::common::outage;
 use crate::ids::{EventId, HoldId};
 use crate::messages::{Context, write};
 use crate::ticketing::box_office::HoldView;
@@ -37,8 +39,14 @@ impl Deadline {
         Self { pay_until, last }
     }
 
-    pub(super) fn of_first_checkout(hold: &HoldView) -> Self {
-        Self::new(hold.expires_at + CHECKOUT_EXTENSION_MS, None)
+    pub(super) fn of_first_checkout(sales: &OnSales, hold: &HoldView, now: Timestamp) -> Self {
+        let settings = sales.box_office.settings(hold.event_id);
+        let pay_until = match settings.map_or(0, |(_, settings)| settings.pay_minutes) {
+            0 => hold.expires_at + CHECKOUT_EXTENSION_MS,
+            // The wait for the page moves it, so it counts from the page's opening.
+            minutes => now + u64::from(minutes) * 60_000,
+        };
+        Self::new(pay_until, None)
     }
 
     /// Includes the order's current wait for a page, in whole seconds.
@@ -72,16 +80,41 @@ impl OrderSpace {
         if let Some((_, order)) = self.order(hold.event_id, hold.hold_id) {
             return Deadline::of_order(order, now);
         }
-        let (_, replaced) = self.order_replaced_by(hold)?;
+        let (_, replaced) = self.order_replaced_by((hold.event_id, hold.hold_id))?;
         Some(Deadline::new(hold.expires_at, Some(replaced)))
     }
 
     /// The order that had a hold's seats before an edit.
-    pub(super) fn order_replaced_by(&self, hold: &HoldView) -> Option<(u32, &Order)> {
-        let replaced = &self.indexes.get(&hold.event_id)?.replaced;
-        let mut found = replaced.range((hold.hold_id, 0)..=(hold.hold_id, u32::MAX));
-        let (_, number) = *found.next()?;
-        Some((number, self.by_number(hold.event_id, number)?))
+    pub(super) fn order_replaced_by(
+        &self,
+        (event_id, hold_id): (EventId, HoldId),
+    ) -> Option<(u32, &Order)> {
+        let replaced = &self.indexes.get(&event_id)?.replaced;
+        let (_, number) = *replaced.range((hold_id, 0)..=(hold_id, u32::MAX)).next()?;
+        Some((number, self.by_number(event_id, number)?))
+    }
+
+    /// Extends the next hold to expire if that is due to an outage, and returns whether it did. Seats that were checked out keep
+    /// the deadlines of their payment.
+    pub(crate) fn postpone_expiry(&self, context: Context, sales: &mut OnSales) -> bool {
+        let Some((at, event_id, hold_id)) = sales.box_office.next_expiry() else {
+            return false;
+        };
+        let now = context.now();
+        let Some(until) = outage::postponed(context, at).filter(|_| at <= now) else {
+            return false;
+        };
+        let starts_at = sales.box_office.starts_at(event_id);
+        let until = until.min(starts_at.unwrap_or_default());
+        let is_extended = until > now
+            && self.order(event_id, hold_id).is_none()
+            && self.order_replaced_by((event_id, hold_id)).is_none();
+        if is_extended {
+            sales
+                .box_office
+                .extend_hold(context, event_id, hold_id, until);
+        }
+        is_extended
     }
 
     /// Ends the order of a hold that has expired, unless its buyer may have paid.

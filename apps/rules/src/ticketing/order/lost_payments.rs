@@ -1,5 +1,7 @@
 //! Books an order's payment and refunds from the period that a restore has lost.
 
+use grid_core::Restore;
+
 use super::model::{Order, Refund, RefundDetail, RefundStage, Stage};
 use super::refunds::{lost_reference, record_lost_refund};
 use super::space::OrderSpace;
@@ -15,7 +17,7 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut OnSales,
-        record: &ProviderRecord,
+        (record, restore): (&ProviderRecord, Restore),
     ) -> Option<ItemState> {
         let (number, order) = self.order(EventId(record.entity), HoldId(record.payment_id))?;
         let mut order = order.clone();
@@ -56,7 +58,7 @@ impl OrderSpace {
             self.store(context, number, &order);
         }
         if record.kind == RecordKind::Refund {
-            let Some(order) = with_lost_refund(context, order, record) else {
+            let Some(order) = with_lost_refund(context, order, record, restore) else {
                 return Some(ItemState::MaybeBooked);
             };
             self.store(context, number, &order);
@@ -80,8 +82,13 @@ impl OrderSpace {
 
 /// Sets a lost refund off against those that were ordered since it was lost, whose jobs still wait, and books the rest for later
 /// ones. `None` if the buyer may have got that rest a second time, as into their wallet.
-fn with_lost_refund(context: Context, mut order: Order, record: &ProviderRecord) -> Option<Order> {
-    let (restore, refund_id) = (context.restore()?, record.refund_id?);
+fn with_lost_refund(
+    context: Context,
+    mut order: Order,
+    record: &ProviderRecord,
+    restore: Restore,
+) -> Option<Order> {
+    let refund_id = record.refund_id?;
     let level = context.feature_level();
     let is_new = |refund: &Refund| {
         record.may_be_repeated_at(refund.since, restore, level)

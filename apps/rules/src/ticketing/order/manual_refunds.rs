@@ -1,15 +1,69 @@
 //! Refunds that the staff pay by hand. Each booking stays with its refund, so that the tills can be counted.
 
+use std::collections::BTreeSet;
+
 use super::messages::{Done, REFUND_REVERSALS_MAX, Rejection, SettleRefund};
-use super::model::{AtCounter, Refund, RefundBooking, RefundDetail, RefundStage};
+use super::model::{AtCounter, Order, Refund, RefundBooking, RefundDetail, RefundStage};
 use super::space::{OrderSpace, invalid};
-use crate::feature_level::LEVEL_RECOVERY;
-use crate::ids::UserId;
-use crate::messages::Context;
+use crate::accounts::person::{Mail, MailKind, Notice};
+use crate::feature_level::{LEVEL_PERSONS, LEVEL_RECOVERY};
+use crate::ids::{EventId, HoldId, UserId};
+use crate::messages::{Context, write};
 use crate::payments::billing::PaymentMethod;
+use crate::ticketing::on_sale::OnSales;
+use crate::ticketing::show::model::Right;
 use crate::ticketing::show::views::PaidBy;
 
+/// The least time between two notifications of an event's staff, in ms. A cancellation can make thousands of refunds fail.
+const NOTIFICATION_PAUSE_MS: u64 = 3_600_000;
+
+impl Order {
+    pub(super) fn failed_refunds(&self) -> usize {
+        let is_failed = |refund: &&Refund| refund.stage == RefundStage::Failed;
+        self.refunds.iter().filter(is_failed).count()
+    }
+}
+
 impl OrderSpace {
+    /// Notifies the host and the staff for refunds if an order has more failed refunds than `before`.
+    pub(super) fn notify_of_failed_refund(
+        &mut self,
+        context: Context,
+        sales: &OnSales,
+        (event_id, order_id): (EventId, HoldId),
+        before: usize,
+    ) {
+        let order = self.order_by_id(event_id, order_id);
+        if context.feature_level() < LEVEL_PERSONS
+            || order.is_none_or(|it| it.failed_refunds() <= before)
+        {
+            return;
+        }
+        let (now, rules) = (context.now(), &mut self.event_mut(event_id).rules.0);
+        if rules
+            .staff_notified_at
+            .is_some_and(|at| now.millis_since(at.0) < NOTIFICATION_PAUSE_MS)
+        {
+            return;
+        }
+        rules.staff_notified_at = Some(now.into());
+        let settings = sales.box_office.settings(event_id);
+        let staff = settings.iter().flat_map(|(_, settings)| &settings.staff);
+        let staff = staff
+            .filter(|member| member.may.contains(&Right::Refunds))
+            .map(|member| member.user);
+        for user in staff
+            .chain(sales.box_office.host_of(event_id))
+            .collect::<BTreeSet<_>>()
+        {
+            let mail = Mail {
+                event_id: Some(event_id),
+                ..Mail::of(MailKind::RefundFailed)
+            };
+            write(context, (event_id.0, user.0), Notice::Tell(mail));
+        }
+    }
+
     /// Records that staff paid a failed refund to the buyer by other means, or reverses that record.
     pub(super) fn settle_refund(
         &mut self,

@@ -180,6 +180,24 @@ impl Order {
         self.total.minor - self.refunded_minor()
     }
 
+    /// The seats of the tickets that have ended. A refund names a ticket's last seat, which differs from the ordered one after a move.
+    pub(super) fn cancelled_seats(&self) -> Vec<&String> {
+        let count = match self.stage {
+            Stage::Paid => self.seats.len().saturating_sub(self.tickets.len()),
+            _ => 0,
+        };
+        let refunded = self.refunds.iter().flat_map(|refund| &refund.seats);
+        let mut seats = Vec::new();
+        for seat in refunded.chain(&self.seats) {
+            let has_seat =
+                |it: &OrderTicket| it.seat == *seat || it.moved_from.as_ref() == Some(seat);
+            if seats.len() < count && !seats.contains(&seat) && !self.tickets.iter().any(has_seat) {
+                seats.push(seat);
+            }
+        }
+        seats
+    }
+
     /// The buyer's view of the order.
     #[must_use]
     pub fn buyer_view(&self) -> Self {
@@ -406,6 +424,8 @@ pub enum RefundDetail {
     ToWallet,
     /// Failed: the order was paid at the counter, and must be refunded there.
     AtCounter,
+    /// Under way: the provider rejected the refund for a reason that may pass. It is retried every hour, three times.
+    Retrying,
 }
 
 /// The status of a refund.

@@ -215,6 +215,39 @@ pub struct RulesQuery {
 pub struct OwnOrders {
     /// The user's orders, newest first.
     pub orders: Vec<Order>,
+    /// The tickets of those orders that were returned or cancelled.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cancelled_tickets: Vec<CancelledTicket>,
+}
+
+/// A ticket that is no longer valid.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CancelledTicket {
+    /// The ID of the event.
+    pub event_id: EventId,
+    /// The ID of its order, which has the refund.
+    pub order_id: HoldId,
+    /// The seat's label.
+    pub seat: String,
+}
+
+impl From<Vec<Order>> for OwnOrders {
+    fn from(orders: Vec<Order>) -> Self {
+        let cancelled = orders.iter().flat_map(|order| {
+            order
+                .cancelled_seats()
+                .into_iter()
+                .map(|seat| CancelledTicket {
+                    event_id: order.event_id,
+                    order_id: order.order_id,
+                    seat: seat.clone(),
+                })
+        });
+        Self {
+            cancelled_tickets: cancelled.collect(),
+            orders,
+        }
+    }
 }
 
 /// A page of an event's orders.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   UnderWay ──► Sent ──the bank returns it──► Failed ──► retried │ settled manually
-//!      │  └─ pending at the bank for days, or until the operator's balance at the provider covers it
+//!      │  └─ pending at the bank for days, or until the operator's balance at the provider covers it, or retried
 //!      └──► Failed
 //! ```
 //!
@@ -35,6 +35,8 @@ use crate::ticketing::on_sale::OnSales;
 const NO_FUNDS_MS: u64 = 3_600_000;
 /// How long such a refund is retried, in ms. It then fails and needs manual attention.
 const NO_FUNDS_MS_MAX: u64 = 14 * 24 * 3_600_000;
+/// How long a refund is retried after a rejection that may pass, in ms.
+const RETRYING_MS_MAX: u64 = 3 * NO_FUNDS_MS;
 
 fn new_refund(
     context: Context,
@@ -201,6 +203,11 @@ impl OrderSpace {
             Some(TaskResult::NoFunds) if may_wait => {
                 (RefundStage::UnderWay, Some(RefundDetail::NoFunds))
             }
+            Some(TaskResult::TryLater)
+                if !was_with_bank && now.millis_since(refund.since.0) < RETRYING_MS_MAX =>
+            {
+                (RefundStage::UnderWay, Some(RefundDetail::Retrying))
+            }
             _ if was_with_bank => (RefundStage::Failed, Some(RefundDetail::CameBack)),
             _ => (RefundStage::Failed, to_wallet),
         };
@@ -210,7 +217,7 @@ impl OrderSpace {
         let reference = reference.or_else(|| order.payment_reference.clone());
         let payment_id = order.order_id.0;
         match (refund.stage, refund.detail, reference) {
-            (RefundStage::UnderWay, Some(RefundDetail::NoFunds), _) => {
+            (RefundStage::UnderWay, Some(RefundDetail::NoFunds | RefundDetail::Retrying), _) => {
                 self.send_refund(context, &order, &refund, Some(now + NO_FUNDS_MS));
             }
             (RefundStage::UnderWay, _, Some(reference)) => {

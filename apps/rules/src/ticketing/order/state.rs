@@ -57,6 +57,9 @@ pub(super) struct StoredRules {
     pub(super) past_terms: CowVec<Terms>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) queue: QueueState,
+    /// When the staff were last notified of a failed refund. Since feature level 37.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) staff_notified_at: Option<Moment>,
 }
 
 /// The counters and the pace of an event's queue for payment pages. The entries are in the orders.

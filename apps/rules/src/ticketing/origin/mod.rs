@@ -11,8 +11,8 @@
 //! A buyer is counted once, at their first place or hold, and keeps their origin. A buyer who never had a place and has no seats
 //! makes room for the next one.
 //!
-//! Invariants: a user is at most one buyer of an event; an event's origins are erased within a day after its on-sale has ended, and
-//! are in no change event.
+//! Invariants: a user is at most one buyer of an event; an event's origins are erased within a day after its on-sale has ended. Only
+//! a removal puts an origin into a change event, as the target of a destructive act.
 
 pub(crate) mod messages;
 

@@ -12,7 +12,9 @@ use super::shared_codes::{CopyCodes, TransferCodeSeats};
 use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message;
-use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_REPAIRS};
+use crate::feature_level::{
+    LEVEL_FAIR_ON_SALE, LEVEL_HALLS, LEVEL_ORDER_TERMS, LEVEL_PERSONS, LEVEL_REPAIRS,
+};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -81,6 +83,10 @@ pub struct EditEvent {
     /// and `max_seats_per_buyer`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirmed_buyers: Option<bool>,
+    /// The time to pay, from the opening of a basket's first payment page: 5 to 60 minutes. With 0, the default, it ends five
+    /// minutes after the hold would have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pay_minutes: Option<u8>,
 }
 
 impl EditEvent {
@@ -107,6 +113,7 @@ impl EditEvent {
             draft: None,
             guests_per_address: None,
             confirmed_buyers: None,
+            pay_minutes: None,
         }
     }
 
@@ -243,6 +250,21 @@ pub struct InvoiceOrder {
     pub to: Party,
 }
 
+/// Delete a draft, or an event that has no order and no hold. Its history stays in the audit trail. Cancel any other event instead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeleteEvent {
+    /// The ID of the event.
+    pub event_id: EventId,
+}
+
+/// The event is deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EventDeleted {
+    /// The ID of the event.
+    pub event_id: EventId,
+}
+
 commands! {
     /// A command about an event or an artist.
     Command {
@@ -252,6 +274,7 @@ commands! {
         Invoice(InvoiceOrder),
         CopyCodes(CopyCodes),
         TransferCodeSeats(TransferCodeSeats),
+        Delete(DeleteEvent),
     }
 }
 
@@ -260,6 +283,7 @@ impl message::Command for Command {
         match self {
             Self::Edit(edit) => edit.event_id.0,
             Self::EditHall(EditHall { event_id, .. })
+            | Self::Delete(DeleteEvent { event_id })
             | Self::CopyCodes(CopyCodes { event_id, .. })
             | Self::TransferCodeSeats(TransferCodeSeats { event_id, .. })
             | Self::Invoice(InvoiceOrder { event_id, .. }) => event_id.0,
@@ -270,6 +294,8 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         let sets_retention = |billing: &EventBilling| billing.keep_years.is_some();
         match self {
+            Self::Delete(_) => LEVEL_PERSONS,
+            Self::Edit(edit) if edit.pay_minutes.is_some() => LEVEL_PERSONS,
             Self::Edit(edit) if edit.limits_buyers() => LEVEL_FAIR_ON_SALE,
             Self::Edit(edit) if edit.billing.as_ref().is_some_and(sets_retention) => LEVEL_REPAIRS,
             Self::Edit(edit) if edit.draft.is_some() || edit.sale == Some(SaleStep::ByHand) => {
@@ -287,7 +313,7 @@ impl message::Command for Command {
             Self::EditHall(EditHall { edit, .. }) => edit.replace.is_some() || !edit.add.is_empty(),
             Self::KeepArtist(_) | Self::Invoice(_) => true,
             // An edit only replaces bounded fields, and closing an on-sale must always work.
-            Self::Edit(_) => false,
+            Self::Edit(_) | Self::Delete(_) => false,
             // They are bounded by counts, and a full date must not keep a code's seats from the other dates.
             Self::CopyCodes(_) | Self::TransferCodeSeats(_) => false,
         }

@@ -181,6 +181,13 @@ fn edited(
         edit.guests_per_address.map(Some),
     );
     set(&mut settings.confirmed_buyers, edit.confirmed_buyers);
+    set(&mut settings.pay_minutes, edit.pay_minutes);
+    let rule = "from 5 to 60, or 0";
+    require(
+        matches!(settings.pay_minutes, 0 | 5..=60),
+        "pay_minutes",
+        rule,
+    )?;
     let guests = settings.guests_per_address.unwrap_or(0) as usize;
     at_most(
         "guests_per_address",

@@ -29,6 +29,7 @@ pub enum Done {
     Artist(Box<Artist>),
     Invoice(Box<TicketInvoice>),
     CodeSeats(CodeSeats),
+    Deleted(EventDeleted),
 }
 
 rejections! {

@@ -18,6 +18,7 @@ mod answers;
 mod checks;
 mod code_commands;
 pub(crate) mod commands;
+mod deletion;
 mod edits;
 mod host;
 mod invoice_documents;

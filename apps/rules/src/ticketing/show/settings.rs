@@ -72,6 +72,12 @@ pub(crate) struct ShowSettings {
     pub(crate) guests_per_address: Option<u32>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) confirmed_buyers: bool,
+    /// Since feature level 37, as is `is_deleted`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) pay_minutes: u8,
+    /// Implies `is_draft`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_deleted: bool,
 }
 
 impl ShowSettings {
@@ -169,6 +175,8 @@ impl ShowSettings {
             closed_by_hand: self.closed_at.is_some(),
             guests_per_address: self.guests_per_address,
             confirmed_buyers: self.confirmed_buyers,
+            pay_minutes: self.pay_minutes,
+            deleted: self.is_deleted,
         }
     }
 }

@@ -117,6 +117,12 @@ impl ShowSpace {
             Command::TransferCodeSeats(transfer) => Done::CodeSeats(
                 code_commands::transfer_code_seats(context, sales, by, &transfer)?,
             ),
+            Command::Delete(request) => Done::Deleted(super::deletion::delete_event(
+                context,
+                (sales, orders),
+                by,
+                request,
+            )?),
             Command::KeepArtist(request) => Done::Artist(self.save_artist(context, by, request)?),
             Command::Invoice(request) => Done::Invoice(Box::new(invoices::issue(
                 context,

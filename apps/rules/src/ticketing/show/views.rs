@@ -203,6 +203,13 @@ pub struct ShowTerms {
     /// Whether every buyer needs a confirmed email address.
     #[serde(default, skip_serializing_if = "is_default")]
     pub confirmed_buyers: bool,
+    /// The time to pay, from the opening of a basket's first payment page: 5 to 60 minutes. With 0, the default, it ends five
+    /// minutes after the hold would have.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub pay_minutes: u8,
+    /// Whether the event is deleted. Only SQL has the terms of such an event.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub deleted: bool,
 }
 
 /// The view of an event for its host and staff.

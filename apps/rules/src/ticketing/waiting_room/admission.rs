@@ -250,7 +250,7 @@ impl Room {
     }
 
     /// When the oldest unexpired batch expires.
-    fn next_expiry(&self) -> Option<Timestamp> {
+    pub(super) fn next_expiry(&self) -> Option<Timestamp> {
         let batch = self.batches.get(self.batches_expired as usize)?;
         Some(batch.expires_at)
     }

@@ -8,6 +8,7 @@ use grid_core::Timestamp;
 use super::messages::{Change, Phase};
 use super::space::{RoomWriter, WaitingRoomSpace};
 use super::state::Room;
+use crate::common::outage;
 use crate::feature_level::LEVEL_FAIR_ON_SALE;
 use crate::ids::EventId;
 use crate::messages::Context;
@@ -62,6 +63,32 @@ impl WaitingRoomSpace {
         }
     }
 
+    /// Renews an event's passes if the oldest would expire in an outage, and returns whether it did. All get one expiry, so none
+    /// is renewed if a newer one outlasts the event's start.
+    pub(super) fn postpone_expiry(
+        &mut self,
+        context: Context,
+        box_office: &BoxOfficeSpace,
+        event_id: EventId,
+    ) -> bool {
+        let now = context.now();
+        let until = self.room(event_id).and_then(|(room, _)| {
+            let due = room
+                .next_expiry()
+                .filter(|at| *at <= now && room.passes_open > 0)?;
+            let newest = room.batches.last()?.expires_at;
+            let until = outage::postponed(context, due)?.max(newest);
+            let until = until.min(box_office.starts_at(event_id)?);
+            (until > now && until >= newest).then_some(until)
+        });
+        if let Some(until) = until
+            && let Some(mut writer) = self.writer(event_id)
+        {
+            writer.renew_passes_until(context, event_id, until);
+        }
+        until.is_some()
+    }
+
     /// In ascending order of their slots.
     pub(crate) fn event_ids(&self) -> impl Iterator<Item = EventId> + '_ {
         let rooms = self.slots.iter().flat_map(|(_, rooms)| rooms.keys());
@@ -94,11 +121,14 @@ impl RoomWriter<'_> {
 
     /// Gives every open pass its whole lifetime from now on.
     pub(super) fn renew_passes(&mut self, context: Context, event_id: EventId) {
+        self.renew_passes_until(context, event_id, context.now() + self.room.pass_ms);
+    }
+
+    fn renew_passes_until(&mut self, context: Context, event_id: EventId, expires_at: Timestamp) {
         let room = &mut *self.room;
         if room.passes_open == 0 {
             return;
         }
-        let expires_at = context.now() + room.pass_ms;
         for number in room.batches_expired as usize..room.batches.len() {
             if let Some(batch) = room.batches.get_mut(number) {
                 batch.expires_at = expires_at;

@@ -206,7 +206,9 @@ impl WaitingRoomSpace {
         };
         match box_office.on_sale_status(event_id) {
             Some(sale) => {
-                self.step(context, &sale, event_id);
+                if !self.postpone_expiry(context, box_office, event_id) {
+                    self.step(context, &sale, event_id);
+                }
                 self.update_deadline(event_id, &sale);
             }
             // Not expected: a room does not outlive its event.

@@ -48,6 +48,7 @@ pub(crate) fn send_account(
 /// A login by a code, in the session with this ID.
 pub(crate) fn login(id: Uuid) -> Enter {
     Enter {
+        registration: None,
         proof: Proof::Mail(Identifier {
             text: MAIL.to_owned(),
             handle: HANDLE,

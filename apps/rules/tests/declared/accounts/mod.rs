@@ -2,6 +2,7 @@
 
 mod addresses;
 mod backlog;
+mod erasure;
 pub(crate) mod gifts;
 pub(crate) mod logins;
 mod notifications;

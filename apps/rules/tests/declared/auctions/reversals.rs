@@ -237,3 +237,38 @@ fn a_counter_entry_has_the_method_of_its_booking_but_a_refund_has_any() {
         assert_eq!(entries[place]["method"], method);
     }
 }
+
+#[test]
+fn a_reversal_names_its_booking_and_cannot_exceed_it() {
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
+    for cashier in [HOST, MANAGER] {
+        room.run(cashier, "RecordPayment", payment(1, 3_000));
+    }
+    let id_of = |entry: &Value| json!({"at": entry["at"], "by": entry["by"]});
+    let booked = room.invoice(1)["payments"].take();
+    let mut as_cheque = reversed(payment(1, 3_000));
+    as_cheque["method"] = json!("cheque");
+    assert_eq!(
+        room.try_run(HOST, "RecordPayment", as_cheque),
+        Err("bad_request"),
+        "it fits neither till"
+    );
+    let reverse = |room: &mut Room, minor, original: Value| {
+        let mut fields = reversed(payment(1, minor));
+        fields["reverses"] = original;
+        room.try_run(MANAGER, "RecordPayment", fields).map(drop)
+    };
+    assert_eq!(
+        reverse(&mut room, 3_001, id_of(&booked[0])),
+        Err("bad_request")
+    );
+    assert_eq!(reverse(&mut room, 3_000, id_of(&booked[0])), Ok(()));
+    assert_eq!(reverse(&mut room, 1, id_of(&booked[0])), Err("bad_request"));
+    // A released client names none.
+    assert_eq!(reverse(&mut room, 3_000, Value::Null), Ok(()));
+    let entries = room.invoice(1)["payments"].take();
+    assert_eq!(
+        [&entries[2]["reverses"], &entries[3]["reverses"]],
+        [&id_of(&booked[0]), &id_of(&booked[1])]
+    );
+}

@@ -273,16 +273,17 @@ fn a_sellers_debt_is_set_off_against_their_next_proceeds() {
 }
 
 #[test]
-fn a_bidder_is_bound_from_their_leading_bid_until_their_invoice_is_settled() {
+fn a_bidder_is_bound_from_their_first_bid_until_their_invoice_is_settled() {
     let mut room = Room::new(&json!({}), &[json!({})]);
     (1..=2).for_each(|who| room.register_funded(who, 50_000));
     room.bid(2, 1, 10_000);
     room.bid(1, 1, 20_000);
     assert_eq!(
         [1, 2].map(|who| obligations(&mut room, who)),
-        [json!(["Winter sale"]), json!([])]
+        [json!(["Winter sale"]), json!(["Winter sale"])]
     );
     room.end();
+    assert_eq!(obligations(&mut room, 2), json!([]));
     assert_eq!(obligations(&mut room, 1), json!(["Winter sale"]));
     (0..3).for_each(|_| wait(&mut room.grid, 7 * DAY_MS / 2));
     assert_eq!(obligations(&mut room, 1), json!([]));

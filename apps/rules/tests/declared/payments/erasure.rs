@@ -20,6 +20,7 @@ fn erasure_waits_for_a_payout_and_later_transfers_are_returned() {
     );
 
     let payout = |minor, is_reversal| RecordWithdrawal {
+        reverses: None,
         user: ann,
         money: money(minor),
         method: PaymentMethod::Cash,

@@ -158,11 +158,15 @@ fn money_that_was_repeated_between_two_restores_is_set_off() {
     for (level, is_released, outage_ms, owed_again) in [
         (LEVEL_REPEATED_RESTORES, false, 1_000, 0),
         (LEVEL_REPEATED_RESTORES, true, 120_000, 0),
+        // The first restored grid is lost right after its release, before it has listed anything.
+        (LEVEL_REPEATED_RESTORES + 1, true, 1_000, 0),
         (LEVEL_REPEATED_RESTORES - 1, false, 1_000, PRICE + 60),
     ] {
         let mut grid = grid_with_seats_at_level(level, 2);
         let order = buy(&mut grid, user(1), &[1, 2]);
         grid.pay_in(user(2), 100);
+        // The lost period's margin must fit after the epoch.
+        grid.now += 120_000;
         let lost_at_ms = grid.now + 500;
         restore(&mut grid, outage_ms);
         if is_released {
@@ -184,6 +188,23 @@ fn money_that_was_repeated_between_two_restores_is_set_off() {
         assert_eq!(owed(&mut grid), Some(owed_again), "{level} {is_released}");
         grid.check();
     }
+}
+
+#[test]
+fn a_repeated_refund_is_set_off_although_the_restore_ran_on_a_fast_clock() {
+    let mut grid = grid_with_seats(2);
+    let order = buy(&mut grid, user(1), &[1, 2]);
+    let lost_at_ms = grid.now + 500;
+    restore(&mut grid, 3_600_000);
+    grid.now = lost_at_ms + 500;
+    let payment = (EVENT.0, order.order_id.0);
+    for partition in grid.layout.iter() {
+        let run_by = Delivery::Errand(JobUpdate::RunBy { grid: 2 });
+        grid.apply(partition, None, vec![run_by]);
+    }
+    return_first_ticket(&mut grid, &order);
+    book_sent_at(&mut grid, RecordKind::Refund, payment, PRICE, lost_at_ms);
+    assert_eq!(owed(&mut grid), Some(0));
 }
 
 #[test]

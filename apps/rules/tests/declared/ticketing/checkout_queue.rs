@@ -9,6 +9,7 @@ use app_rules::ticketing::order::{
     self, CHECKOUT_EXTENSION_MS, CheckoutPace, CheckoutQueue, CheckoutQueueQuery, LeaveSeats,
     Order, PAYMENT_GRACE_MS, QUEUE_WAIT_MS_MAX, RefreshOrder, SetPace, SetPayments,
 };
+use app_rules::ticketing::show::EditEvent;
 use app_rules::ticketing::waiting_room::{self, NewRoom, SecretChoice};
 use app_rules::{Command, HoldId, LEVEL_CHECKOUT_QUEUE, Moment, Query, Unit, UserId};
 use grid_core::Space as _;
@@ -99,6 +100,33 @@ fn queue(grid: &mut TestGrid, caller: UserId, order_id: Option<HoldId>) -> Optio
         Answer::Tickets(order::Answer::Queue(queue)) => queue,
         other => panic!("{other:?}"),
     }
+}
+
+#[test]
+fn an_events_time_to_pay_counts_from_the_baskets_first_page() {
+    let mut grid = grid_with_seats(4);
+    let edit = |minutes| {
+        let pay_minutes = Some(minutes);
+        Box::new(EditEvent {
+            pay_minutes,
+            ..EditEvent::of(EVENT)
+        })
+    };
+    grid.submit(host(), edit(4).into()).expect_err("too short");
+    execute(&mut grid, host(), edit(5));
+    let first = start(&mut grid, user(1), &[1, 2]);
+    tick(&mut grid, 40_000);
+    let pay_until = open_page(&mut grid, first.order_id).pay_until;
+    // Each log entry of this grid takes a millisecond.
+    assert_eq!((ms(pay_until) - grid.now).div_ceil(1_000), 300);
+
+    tick(&mut grid, 100_000);
+    let rest = leave(&mut grid, first.order_id, 2);
+    let second = check_out(&mut grid, user(1), rest);
+    assert_eq!(
+        second.pay_until, pay_until,
+        "a second page gets no new time"
+    );
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 mod checkout_queue;
 mod dates;
+mod deletion;
 mod edits_property;
+mod failed_refunds;
 mod halls;
 mod interleavings;
 mod limits;

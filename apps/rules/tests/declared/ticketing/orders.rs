@@ -537,3 +537,15 @@ fn repeated_refreshes_keep_one_provider_query_in_flight() {
     }
     assert_eq!(current_order(&mut grid, order_id).stage, Stage::Open);
 }
+
+#[test]
+fn an_outage_extends_a_hold_but_not_the_time_to_pay() {
+    let mut grid = grid_with_seats(2);
+    let [paying, _] = [1, 2].map(|seat| hold(&mut grid, user(seat.into()), &[seat]).expect("free"));
+    check_out(&mut grid, user(1), paying);
+    grid.now += 3_600_000;
+    grid.outage_ends_at = Some(Timestamp::from_millis(grid.now + 30_000));
+    grid.apply(grid.layout.partition_of(EVENT.0), None, vec![]);
+    assert!(hold(&mut grid, user(3), &[2]).is_err());
+    hold(&mut grid, user(3), &[1]).expect("the payment's deadline has passed");
+}

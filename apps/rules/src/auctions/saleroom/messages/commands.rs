@@ -11,6 +11,7 @@ use super::lot_edits::{EditLots, LotField};
 use super::payments::{RecordPayment, SetDueDate, SetExemption, UseDeposit};
 use super::percent::FinePercent;
 use super::results::{ChangeBuyer, EnterWrittenBid, InvoicePaddle, SellLot};
+use super::similar::SimilarAccount;
 use super::terms::{Closing, Handover, NewLot, Party, PayWith, SaleTerms, default_u32};
 use super::webcast::{Announce, Recording, SetStream};
 use crate::auctions::reputation::messages::ReputationCounts;
@@ -129,6 +130,29 @@ pub struct Enrol {
     pub sent: RegisterToBid,
     /// The bidder's reputation.
     pub reputation: ReputationCounts,
+    /// The bidder's other user IDs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_ids: Vec<UserId>,
+    /// Other persons with the bidder's mailbox or billing details.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub similar: Vec<SimilarAccount>,
+    /// The bidder's confirmed email address. The sale compares it with the consignors', and does not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+}
+
+impl Enrol {
+    /// The registration of a bidder who has one ID, and resembles nobody.
+    #[must_use]
+    pub const fn new(sent: RegisterToBid, reputation: ReputationCounts) -> Self {
+        Self {
+            sent,
+            reputation,
+            other_ids: Vec::new(),
+            similar: Vec::new(),
+            address: None,
+        }
+    }
 }
 
 /// Change a paddle's limit. The paddle keeps the lots that it leads.
@@ -462,6 +486,20 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
+        let knows_persons = match self {
+            Self::Enrol(enrol) => {
+                enrol.address.is_some() || !(enrol.other_ids.is_empty() && enrol.similar.is_empty())
+            }
+            Self::RecordPayment(request) => request.reverses.is_some(),
+            Self::MarkSellersPaid(request) => {
+                request.payouts.iter().any(|it| it.reverses.is_some())
+            }
+            Self::SetExemption(request) => request.number.is_some(),
+            _ => false,
+        };
+        if knows_persons {
+            return crate::feature_level::LEVEL_PERSONS;
+        }
         if self.uses_repairs() {
             return LEVEL_REPAIRS;
         }

@@ -127,6 +127,9 @@ pub struct NewPayout {
     pub code: String,
     /// For a payout, at most the unpaid balance of the consignor's statements.
     pub amount: Money,
+    /// With `is_reversal`: the mistaken booking. Defaults to one of that method and amount: the caller's own, or else the latest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverses: Option<super::payments::BookingId>,
 }
 
 /// List a sale's consignors with their balances, as its staff. Those with an amount `due` are the payout list.
@@ -285,4 +288,7 @@ pub struct SellerPayout {
     /// Whether it is the counter-entry of a mistaken payout or repayment.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_reversal: bool,
+    /// For a counter-entry: the booking that it cancels. Absent below feature level 37.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverses: Option<super::payments::BookingId>,
 }

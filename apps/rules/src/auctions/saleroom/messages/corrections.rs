@@ -84,6 +84,8 @@ pub enum CorrectionKind {
     PayoutReversal,
     /// The sale was cancelled.
     Cancellation,
+    /// A bidder registered with the mailbox or the billing details of somebody else. `by` made the registration.
+    SimilarAccount,
 }
 
 /// An entry in a sale's log of corrections. It has no confidential values, such as a reserve or a maximum.
@@ -115,6 +117,9 @@ pub struct Correction {
     /// The reason that the staff gave.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// For `similar_account`: the others whom the bidder resembles.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub similar: Vec<super::similar::SimilarAccount>,
 }
 
 impl Correction {

@@ -47,6 +47,19 @@ pub struct RecordPayment {
     /// Books the counter-entry of a payment, or with `is_refund` of a refund, that was recorded by mistake.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_reversal: bool,
+    /// With `is_reversal`: the mistaken booking. Defaults to one of that method and amount: the caller's own, or else the latest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverses: Option<BookingId>,
+}
+
+/// Names a recorded payment or payout, by two of its fields.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BookingId {
+    /// When it was recorded.
+    pub at: Moment,
+    /// The staff member who recorded it. A reversal counts for their till.
+    pub by: UserId,
 }
 
 /// A payment or payout that the staff recorded.
@@ -69,6 +82,9 @@ pub struct RecordedPayment {
     /// The bank's reference or the receipt's number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
+    /// For a counter-entry: the booking that it cancels. Absent below feature level 37.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverses: Option<BookingId>,
 }
 
 /// Count the buyer's deposit towards an open invoice. The rest of the deposit is returned.
@@ -96,7 +112,8 @@ pub struct SetDueDate {
     pub due_at: Moment,
 }
 
-/// Exempt a bidder from tax, or end the exemption. Their open invoices are replaced.
+/// Exempt a bidder from tax, or end the exemption. Their open invoices are replaced. If none is open after the sale's end, their
+/// paid invoices are replaced, and the tax is refunded the way it was paid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetExemption {
@@ -107,4 +124,7 @@ pub struct SetExemption {
     /// The reason for the exemption. Omit it to tax the bidder again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exemption: Option<Exemption>,
+    /// Changes only this paid invoice of the bidder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub number: Option<u32>,
 }

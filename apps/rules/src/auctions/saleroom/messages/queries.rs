@@ -451,6 +451,9 @@ pub struct PaddleLine {
     /// The number of won lots that `invoice_paddle` would invoice.
     #[serde(default, skip_serializing_if = "is_default")]
     pub uninvoiced: u32,
+    /// Others with the bidder's mailbox or billing details.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub similar: Vec<super::similar::SimilarAccount>,
 }
 
 /// Get the proceeds of a sale's lots. Staff see all lots, and sellers their own.

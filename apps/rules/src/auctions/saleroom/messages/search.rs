@@ -68,7 +68,7 @@ pub struct FindLots {
     pub limit: Option<u32>,
 }
 
-/// The sort order of lots. In every order, exact matches come first.
+/// The sort order of lots. In every order, exact matches come first, and among them matches in the title.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LotOrder {
@@ -137,6 +137,9 @@ pub struct FoundLot {
     /// The number of typos tolerated in this match.
     #[serde(default, skip_serializing_if = "is_default")]
     pub mistakes: u32,
+    /// The number of search words that are not in the title.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub not_in_title: u32,
     /// Present for a live lot, whose `ends_at` is only an estimate until the clerk closes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveStatus>,
