@@ -14,7 +14,8 @@ SELECT e.name                                                         AS event,
        h.merged,
        h.at_counter,
        r.seats                                                        AS seats_returned
-FROM events e,
+FROM events e
+JOIN (SELECT event_id FROM event_statuses WHERE status <> 'deleted') AS v USING (event_id),
 LATERAL (SELECT count(*) AS seats FROM ended_tickets WHERE event_id = e.event_id AND reason NOT IN ('passed_on', 'moved')) AS r,
 LATERAL (
     WITH RECURSIVE own AS (

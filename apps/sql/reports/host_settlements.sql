@@ -14,7 +14,8 @@ SELECT e.name                                                         AS event,
        round(o.at_counter, e.minor_digits)                            AS at_counter,
        e.currency,
        e.event_id
-FROM events e,
+FROM events e
+JOIN (SELECT event_id FROM event_statuses WHERE status <> 'deleted') AS v USING (event_id),
 LATERAL (SELECT coalesce(sum(paid), 0)                                AS paid,
                 coalesce(sum(paid - rest), 0)                         AS gone_back,
                 coalesce(sum(rest), 0)                                AS rest,

@@ -24,7 +24,7 @@ SELECT e.name,
         WHERE event_id = e.event_id
           AND coalesce(jsonb_array_length(data -> 'tickets'), 0) < jsonb_array_length(data -> 'seats')) AS retained
 FROM events e
-JOIN event_statuses v USING (event_id),
+JOIN (SELECT * FROM event_statuses WHERE status <> 'deleted') AS v USING (event_id),
 LATERAL (SELECT count(*) FILTER (WHERE state = 'sold')                  AS sold,
                 count(*) FILTER (WHERE state = 'held' AND kept IS NULL) AS held,
                 count(*) FILTER (WHERE state = 'available')             AS free,

@@ -17,7 +17,7 @@ SELECT e.name                                             AS event,
        major_units(s.refunded, e.minor_digits)            AS refunded,
        major_units(s.amount - s.refunded, e.minor_digits) AS revenue_after_refunds
 FROM events e
-JOIN event_statuses v USING (event_id),
+JOIN (SELECT * FROM event_statuses WHERE status <> 'deleted') AS v USING (event_id),
 LATERAL (SELECT section, min(seat_index) AS first_seat,
                 coalesce(max(price) FILTER (WHERE kept IS NULL), max(price)) AS price,
                 count(*) FILTER (WHERE state = 'sold')                       AS sold,

@@ -10,7 +10,7 @@ SELECT e.name                                                            AS even
        e.event_id
 FROM seats s
 JOIN events e USING (event_id)
-JOIN event_statuses v USING (event_id)
+JOIN (SELECT * FROM event_statuses WHERE status <> 'deleted') AS v USING (event_id)
 GROUP BY e.event_id, e.name, s.section, s.row_name
 ORDER BY e.name, e.event_id, min(s.seat_index);
 

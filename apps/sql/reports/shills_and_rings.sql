@@ -115,6 +115,24 @@ WITH unpacked AS MATERIALIZED (
                   'by chance that would have happened %s times', sales, round(chance)),
            at, bidder, NULL, others, sale_id, NULL
     FROM rings
+    UNION ALL
+    SELECT 'similar_account',
+           format('registered paddle %s with the %s of %s%s', c.paddle,
+                  CASE one ->> 'shares' WHEN 'mailbox' THEN 'mailbox' ELSE 'billing details' END,
+                  CASE WHEN is_seller THEN 'a seller in this sale'
+                       WHEN one ->> 'part' = 'staff' THEN 'this sale''s staff or issuer'
+                       WHEN one ->> 'part' = 'bidder' THEN 'paddle ' || (one ->> 'number')
+                       ELSE 'another account' END,
+                  '; negative marks there: ' || (one ->> 'faults')),
+           c.at, p.person, CASE WHEN is_seller THEN other END, CASE WHEN other IS NOT NULL AND NOT is_seller THEN ARRAY[other] END, c.sale_id, NULL
+    FROM sale_corrections c
+    JOIN paddles p USING (sale_id, paddle),
+         jsonb_array_elements(c.similar_accounts) AS one,
+         LATERAL (SELECT (one ->> 'user')::uuid AS other) AS named,
+         -- The other account may have become a seller after the registration.
+         LATERAL (SELECT coalesce(one ->> 'part' = 'seller', false)
+                         OR coalesce((c.sale_id, other) IN (SELECT sale_id, seller FROM offered), false) AS is_seller) AS found
+    WHERE c.kind = 'similar_account'
 )
 SELECT f.flag, f.reason, f.at, s.title AS sale, f.bidder, f.seller, array_to_string(f.others, ' ') AS others,
        'grid replay ' || sale_id || coalesce(' --lot ' || f.lot, '') || ' --private' AS replay,
@@ -125,15 +143,15 @@ JOIN sales_with_lots s USING (sale_id)
 ORDER BY f.at DESC, f.flag, f.bidder, f.seller;
 
 COMMENT ON VIEW report_shills_and_rings IS
-    'Bidders in sales with lots who need manual review, with the reason, latest first. A flag is not proof. Each rule covers all sales. one_seller: the bidder bid on at least 5 ended lots of one seller who had at most half of those sales'' lots, at most a tenth of the bidder''s lots were other sellers'', and the bidder raised the price of at least 3 and won at most a fifth. pushes_and_withdraws: bids that had raised the price were withdrawn from at least 2 timed lots of one seller. money_with_seller: there was a wallet transfer between a bidder and the seller of a lot that they bid on. ring: bidders were among the 50 most active in the same categories of at least 2 sales and never bid on the same lot, although by chance each pair would have done so at least 5 times.';
+    'Bidders in sales with lots who need manual review, with the reason, latest first. A flag is not proof. Each rule covers all sales. one_seller: the bidder bid on at least 5 ended lots of one seller who had at most half of those sales'' lots, at most a tenth of the bidder''s lots were other sellers'', and the bidder raised the price of at least 3 and won at most a fifth. pushes_and_withdraws: bids that had raised the price were withdrawn from at least 2 timed lots of one seller. money_with_seller: there was a wallet transfer between a bidder and the seller of a lot that they bid on. ring: bidders were among the 50 most active in the same categories of at least 2 sales and never bid on the same lot, although by chance each pair would have done so at least 5 times. similar_account: a bidder registered with the mailbox or the billing details of somebody else.';
 COMMENT ON COLUMN report_shills_and_rings.flag IS
-    'the matching rule: one_seller, pushes_and_withdraws, money_with_seller or ring';
+    'the matching rule: one_seller, pushes_and_withdraws, money_with_seller, ring or similar_account';
 COMMENT ON COLUMN report_shills_and_rings.reason IS 'description of the finding';
-COMMENT ON COLUMN report_shills_and_rings.at IS 'time of the last relevant bid or withdrawal';
+COMMENT ON COLUMN report_shills_and_rings.at IS 'time of the last relevant bid, withdrawal or registration';
 COMMENT ON COLUMN report_shills_and_rings.sale IS 'title of an example sale';
 COMMENT ON COLUMN report_shills_and_rings.bidder IS 'user ID of the flagged bidder; for a ring, the member with the lowest ID';
 COMMENT ON COLUMN report_shills_and_rings.seller IS 'user ID of the seller of the lots';
-COMMENT ON COLUMN report_shills_and_rings.others IS 'user IDs of the other ring members, separated by spaces';
+COMMENT ON COLUMN report_shills_and_rings.others IS 'user IDs of the other ring members, separated by spaces; or of the similar account';
 COMMENT ON COLUMN report_shills_and_rings.replay IS
     'command that replays an example lot step by step; for a ring, the whole sale';
 COMMENT ON COLUMN report_shills_and_rings.page IS 'URL path of that lot or sale on a gateway';

@@ -9,6 +9,7 @@ SELECT entity                                                  AS sale_id,
        (payload #>> '{Domain,Saleroom,Corrected,paddle}')::integer AS paddle,
        (payload #>> '{Domain,Saleroom,Corrected,previous_paddle}')::integer AS previous_paddle,
        (payload #>> '{Domain,Saleroom,Corrected,amount,amount}')::numeric AS amount,
-       payload #>> '{Domain,Saleroom,Corrected,reason}'        AS reason
+       payload #>> '{Domain,Saleroom,Corrected,reason}'        AS reason,
+       payload #> '{Domain,Saleroom,Corrected,similar}'        AS similar_accounts
 FROM changes
 WHERE kind = 'sale_corrected';

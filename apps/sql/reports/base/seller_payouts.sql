@@ -8,6 +8,7 @@ SELECT entity                                AS sale_id,
        (data #>> '{amount,amount}')::numeric AS amount,
        data #>> '{amount,currency}'          AS currency,
        data ->> 'method'                     AS method,
-       data ? 'is_reversal'                  AS is_reversal
+       data ? 'is_reversal'                  AS is_reversal,
+       (data #>> '{reverses,by}')::uuid      AS reversed_cashier
 FROM records
 WHERE kind = 'payout';

@@ -31,8 +31,7 @@ use sqlx::PgConnection;
 
 use self::upload::{Destination, spool_and_upload};
 
-pub(crate) const DELETE_EXPIRED: &str =
-    "DELETE FROM purchases WHERE at < now() - $1 * interval '1 day'";
+pub(crate) const DELETE_EXPIRED: &str = "DELETE FROM purchases WHERE at < to_timestamp($1::bigint)";
 
 static UPLOAD: JobSpec = JobSpec::new(
     "purchase_upload",

@@ -168,8 +168,8 @@ async fn a_grid_without_applications_has_only_the_platforms_part_of_the_schema()
 
     let names: BTreeSet<&str> = platform.iter().map(|(name, _)| name.as_str()).collect();
     let expected = "_sqlx_migrations audit_block audit_cut audit_key audit_root changes changes_months chosen_time_zone
-        dead_letter dead_letter_dropped deployed_units grid_restores log_archive log_entries log_snapshot_chunks log_snapshots
-        make_changes_month pump_checkpoint records report_destructive_acts
+        dead_letter dead_letter_dropped deployed_units grid_restores grid_safeguards log_archive log_entries log_snapshot_chunks
+        log_snapshots make_changes_month pump_checkpoint records report_destructive_acts
         report_pump_lag report_slo_by_day served_requests space_export_gaps space_history unit_events unit_views";
     assert_eq!(names, BTreeSet::from_iter(expected.split_whitespace()));
     assert_eq!(platform.difference(&full).next(), None);
