@@ -14,7 +14,7 @@ const LINK_BYTES_MAX: usize = 1_800;
 /// The length to which names are truncated if the link is too long.
 const SHORT_CHARS: usize = 40;
 /// The lifetime of an OAuth assertion, in seconds: Google's maximum.
-const ASSERTION_S: i64 = 3_600;
+const ASSERTION_S: u64 = 3_600;
 const SAVE_URL: &str = "https://pay.google.com/gp/v/save/";
 
 pub(super) struct GooglePass;
@@ -114,11 +114,11 @@ impl GoogleIssuer {
         &self,
         event: &PrintedEvent,
         issuer: &Issuer,
+        now_s: u64,
     ) -> Result<Option<GoogleClass>, RenderError> {
         let Some(token_url) = &self.token_url else {
             return Ok(None);
         };
-        let now_s = jiff::Timestamp::now().as_second();
         let assertion = self.sign(&json!({
             "iss": self.mail,
             "aud": token_url,
@@ -253,7 +253,7 @@ mod tests {
         long.is_known_to_google = true;
         let link = GooglePass.write(&long, &issuer).expect("written");
         assert!(link.len() <= LINK_BYTES_MAX, "{}", link.len());
-        let class = issuer.google_class(&long.event).expect("signed");
+        let class = issuer.google_class(&long.event, 0).expect("signed");
         assert!(class.is_none(), "the account has no token endpoint");
 
         let rotated = account.to_string().replace("tickets@", "rotated@");

@@ -141,9 +141,13 @@ impl Issuer {
     ///
     /// # Errors
     /// When the account's key cannot sign.
-    pub fn google_class(&self, event: &PrintedEvent) -> Result<Option<GoogleClass>, RenderError> {
+    pub fn google_class(
+        &self,
+        event: &PrintedEvent,
+        now_s: u64,
+    ) -> Result<Option<GoogleClass>, RenderError> {
         match &self.google {
-            Some(google) => google.get().class_for_google(event, self),
+            Some(google) => google.get().class_for_google(event, self, now_s),
             None => Ok(None),
         }
     }

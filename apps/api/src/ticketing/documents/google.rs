@@ -58,7 +58,10 @@ impl GoogleWallet {
             ticket.is_known_to_google = true;
             return;
         }
-        let class = issuer.google_class(event).ok().flatten();
+        let class = issuer
+            .google_class(event, grid::time::now_s())
+            .ok()
+            .flatten();
         if let (Some(class), Some(EventPublisher(register))) = (class, self.publisher.get()) {
             let registering = tokio::time::timeout(REGISTER_TIMEOUT, register(class));
             if registering.await == Ok(true) {

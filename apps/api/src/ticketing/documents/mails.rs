@@ -167,6 +167,7 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
         (MailKind::HoldEnding | MailKind::HeldSeatsRemoved, _, Some(event_id)) => {
             format!("/event/{event_id}?shop")
         }
+        (MailKind::RefundFailed, _, Some(event_id)) => format!("/sale/{event_id}#orders"),
         (_, Some(id), None) => page_of_lots(id, mail),
         _ => page("orders"),
     };
@@ -199,7 +200,7 @@ fn event_fields(issuer: &Issuer, event: &KnownEvent) -> Value {
 /// The steps of the event's return policy whose deadlines have not passed.
 fn return_policy(issuer: &Issuer, event: &KnownEvent) -> Vec<Value> {
     let zone = event.zone().unwrap_or_else(|| issuer.time_zone());
-    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
+    let now_ms = grid::time::now_ms();
     let open = |step: &order::ReturnStep| {
         let before_ms = u64::from(step.hours_before) * HOUR_MS;
         let until_ms = event.view.starts_at.as_millis().checked_sub(before_ms)?;

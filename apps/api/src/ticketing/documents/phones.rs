@@ -67,7 +67,7 @@ pub(crate) async fn pass_changes(
         None => Vec::new(),
     };
     let event = KnownEvent::of(grid, event_id).await?;
-    let google = issuer.google_class(&event.printed());
+    let google = issuer.google_class(&event.printed(), grid::time::now_s());
     let google = google.map_err(|error| Failure::new(ErrorCode::Internal, error.to_string()))?;
     Ok((google, push.map(|push| (push, devices))))
 }

@@ -111,6 +111,8 @@ pub(super) async fn attempt_for_order(
     match step.await {
         // Another job has reported the payment meanwhile.
         Step::Done(result) if may_wait() => Step::DoneBatched(result),
+        // The buyer has waited ten times as long for the provider.
+        Step::Done(result) => Step::DonePiggybacked(result),
         step => step,
     }
 }
@@ -156,7 +158,7 @@ pub(super) async fn attempt(
             ..
         } if *at > job_attempt.now => {
             let pause = Duration::from_millis(at.millis_since(job_attempt.now));
-            let why = "the operator's balance at the provider is too low for the refund";
+            let why = "the operator's balance at the provider is too low for the refund, or the provider has rejected it for now";
             return Step::Postponed(pause, why.to_owned());
         }
         payment::Task::Follow { .. } if elapsed_ms > FOLLOW_MS_MAX => {
@@ -203,6 +205,11 @@ pub(super) async fn attempt(
         .attempt_for(job_attempt, (domain, task), address.as_deref())
         .await;
     let attempted = match attempted {
+        Attempt::Done(TaskResult::TryLater)
+            if client.feature_level() < app_rules::LEVEL_PERSONS =>
+        {
+            Attempt::Done(TaskResult::Declined)
+        }
         Attempt::Done(result) if !knows_pending_states => for_older_builds(result),
         attempted => attempted,
     };

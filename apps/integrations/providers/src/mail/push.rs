@@ -115,7 +115,7 @@ impl PushSender {
         let bytes = |text: &str| URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
         let text = serde_json::to_vec(payload).unwrap_or_default();
         let encrypted = push::seal(&bytes(&to.p256dh), &bytes(&to.auth), &text);
-        let now_s = u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or(0);
+        let now_s = grid::time::now_s();
         let (Ok(encrypted), Some(authorization)) = (
             encrypted,
             self.key.authorization(&to.endpoint, contact, now_s),

@@ -317,6 +317,7 @@ mod tests {
             MailKind::SeatsRemoved | MailKind::HeldSeatsRemoved => &["seat 3", "/event/1"],
             MailKind::PaymentFailed | MailKind::PaidTooLate => &["378.00 EUR"],
             MailKind::PaymentExpired => &["/event/1"],
+            MailKind::RefundFailed => &["/about"],
             MailKind::RefundIssued => &["378.00 EUR", "seat 3"],
             MailKind::EventMoved => &["20:00", "Arena", "/orders"],
             MailKind::EventCancelled => &["The singer is ill."],

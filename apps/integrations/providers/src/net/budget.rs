@@ -198,8 +198,25 @@ impl Limiter {
     }
 }
 
+/// The current limits. They can depend on a key that is reloaded.
+#[derive(Clone)]
+pub(crate) struct LimitSource(pub(crate) std::sync::Arc<dyn Fn() -> Limits + Send + Sync>);
+
+impl std::fmt::Debug for LimitSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0().fmt(f)
+    }
+}
+
+impl From<Limits> for LimitSource {
+    fn from(limits: Limits) -> Self {
+        Self(std::sync::Arc::new(move || limits))
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Budget {
+    pub(crate) source: LimitSource,
     limiter: Mutex<Limiter>,
     /// Held by the one waiting request that runs the timer for all.
     timer: tokio::sync::Mutex<()>,
@@ -234,15 +251,26 @@ impl Drop for Permit<'_> {
 }
 
 impl Budget {
-    pub(crate) fn new(limits: Limits) -> Self {
+    pub(crate) fn new(limits: impl Into<LimitSource>) -> Self {
+        let source = limits.into();
         Self {
-            limiter: Mutex::new(Limiter::new(limits, Instant::now())),
+            limiter: Mutex::new(Limiter::new(source.0(), Instant::now())),
+            source,
             timer: tokio::sync::Mutex::default(),
         }
     }
 
+    /// Also puts changed limits into effect. The pacer calls this in each of its rounds.
     pub(crate) fn limits(&self) -> Limits {
-        self.limiter.lock().limits
+        let limits = self.source.0();
+        let mut limiter = self.limiter.lock();
+        if limiter.limits != limits {
+            let Limiter {
+                account, endpoints, ..
+            } = Limiter::new(limits, Instant::now());
+            (limiter.limits, limiter.account, limiter.endpoints) = (limits, account, endpoints);
+        }
+        limits
     }
 
     /// Limits this node to its share of the provider's payment pages.

@@ -13,7 +13,7 @@ use outbox::{outages, retry_after};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::net::budget::{Budget, Limits, Urgency};
+use crate::net::budget::{Budget, LimitSource, Urgency};
 
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_BYTES_MAX: usize = 1 << 22;
@@ -138,7 +138,7 @@ impl Service {
         self
     }
 
-    pub(crate) fn with_limits(mut self, limits: Limits) -> Self {
+    pub(crate) fn with_limits(mut self, limits: impl Into<LimitSource>) -> Self {
         self.budget = Some(Arc::new(Budget::new(limits)));
         self
     }
@@ -315,7 +315,7 @@ mod tests {
         tokio::spawn(axum::serve(listener, Router::new().fallback(unavailable)).into_future());
         let (account, endpoint) = (100.0, 100.0);
         let service = Service::new(&url, None, |_| None).expect("a client");
-        let service = service.with_limits(Limits {
+        let service = service.with_limits(crate::net::budget::Limits {
             account,
             endpoint,
             concurrent: 1,

@@ -245,7 +245,7 @@ impl Lister {
         else {
             return report(providers.all.is_empty(), None).await.map(drop);
         };
-        let now_ms = jiff::Timestamp::now().as_millisecond().unsigned_abs();
+        let now_ms = grid::time::now_ms();
         let age_ms = now_ms.saturating_sub(until.0.as_millis());
         if progress.is_paying && (now_ms < self.due_at_ms || age_ms > LATE_PAYMENTS_MS) {
             return Ok(());

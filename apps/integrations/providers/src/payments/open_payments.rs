@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use grid::time::now;
 use grid_core::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, watch};
@@ -198,11 +199,6 @@ impl OpenPayments {
             () = older => {}
         }
     }
-}
-
-pub(crate) fn now() -> Timestamp {
-    let now_ms = jiff::Timestamp::now().as_millisecond();
-    Timestamp::from_millis(u64::try_from(now_ms).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use app_rules::ticketing::order::{self, PageDemand, SetPace};
 use app_rules::{Answer, Command, EventId, LEVEL_CHECKOUT_QUEUE, Named, Query, Unit};
 use futures_util::future::join_all;
 use grid::jobs::Job;
+use grid::time::now;
 use grid::{CommandRequest, GridClient};
 use grid_core::IdempotencyKey;
 use parking_lot::Mutex;
@@ -23,7 +24,6 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::granted_rate::{GrantedRate, Round};
-use super::open_payments::now;
 use super::providers::{ConfiguredProvider, Providers};
 use super::shares::{Overbooking, Shares, is_outdated};
 

@@ -101,12 +101,14 @@ pub(crate) enum State {
     WithBank,
     /// A refund for which the operator's balance is too low. The same request is retried later.
     NoFunds,
+    /// A refund that is rejected for a reason that may pass. The same request is retried a few times.
+    TryLater,
 }
 
 impl From<State> for PaymentStatus {
     fn from(state: State) -> Self {
         match state {
-            State::Open | State::WithBank | State::NoFunds => Self::Open,
+            State::Open | State::WithBank | State::NoFunds | State::TryLater => Self::Open,
             State::Processing => Self::Promised,
             State::Held => Self::Held,
             State::Paid => Self::Paid,
@@ -122,6 +124,7 @@ impl From<State> for RefundStatus {
             State::Open | State::Processing | State::Held => Self::NotYet,
             State::WithBank => Self::WithBank,
             State::NoFunds => Self::NoFunds,
+            State::TryLater => Self::TryLater,
             State::Paid => Self::Sent,
             State::Declined | State::Lapsed => Self::Rejected,
         }

@@ -159,7 +159,7 @@ impl ConfiguredProvider {
         if last.is_some_and(|(listed_at, _)| listed_at > called_at) {
             return Ok(Vec::new());
         }
-        let (now, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
+        let (now, now_s) = (Instant::now(), grid::time::now_utc().as_second());
         // Overlaps by a second, because times are rounded to seconds.
         let since_s = last.map_or(now_s - CHANGES_S, |(_, at_s)| at_s - 1);
         let changed = provider.changes(since_s).await?;

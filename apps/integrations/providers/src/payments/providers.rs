@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Urgency};
+use crate::net::budget::{Budget, LimitSource, Urgency};
 use crate::net::service::{IsWanted, RESPONSE_TIMEOUT, RequestError};
 use crate::payments::limits::{LimitSettings, PageFailures, PollSchedule};
 use crate::payments::open_payments::{OpenPayments, StatusPage};
@@ -77,6 +77,8 @@ pub(crate) enum RefundStatus {
     Sent,
     WithBank,
     NoFunds,
+    /// Rejected for a reason that may pass.
+    TryLater,
     Rejected,
 }
 
@@ -292,7 +294,7 @@ impl ConfiguredProvider {
 
     /// Probes the provider with the cheapest request, to detect that it has recovered.
     async fn probe(&self) {
-        let (began, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
+        let (began, now_s) = (Instant::now(), grid::time::now_utc().as_second());
         let provider = &self.provider.with_urgency(Urgency::Review);
         let result = dispatch!(provider, api => api.changes(now_s).await.map(drop));
         self.outages
@@ -400,8 +402,10 @@ impl Providers {
                 Provider::Stripe(api) => (settings.stripe, &mut api.service),
                 Provider::YooKassa(api) => (settings.yookassa, &mut api.service),
             };
-            if let Some(default) = service.budget().map(Budget::limits) {
-                *service = service.clone().with_limits(set.or(default));
+            if let Some(LimitSource(default)) = service.budget().map(|budget| budget.source.clone())
+            {
+                let limits = LimitSource(Arc::new(move || set.or(default())));
+                *service = service.clone().with_limits(limits);
             }
         }
         self

@@ -81,7 +81,7 @@ async fn reconcile(
     entry: &ConfiguredProvider,
     reported: &mut ReportedChanges,
 ) -> Result<(), RequestError> {
-    let now_s = jiff::Timestamp::now().as_second();
+    let now_s = grid::time::now_utc().as_second();
     let since_s = now_s - LOOKBACK_S;
     let changes = match &entry.provider.with_urgency(Urgency::Review) {
         Provider::Plain(provider) => {

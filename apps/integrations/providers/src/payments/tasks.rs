@@ -63,6 +63,7 @@ impl RefundStatus {
             Self::Sent => Some(TaskResult::Paid),
             Self::WithBank => Some(TaskResult::WithBank),
             Self::NoFunds => Some(TaskResult::NoFunds),
+            Self::TryLater => Some(TaskResult::TryLater),
             Self::Rejected => Some(TaskResult::Declined),
         }
     }

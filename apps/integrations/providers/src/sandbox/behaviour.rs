@@ -35,6 +35,8 @@ pub struct Behaviour {
     /// The duration of a simulated outage.
     pub away_ms: u64,
     pub refuses_refunds: bool,
+    /// Whether refunds are rejected for a reason that may pass.
+    pub defers_refunds: bool,
     /// The receiver of webhooks.
     pub news: Option<WebhookEndpoint>,
     /// The percentage of webhooks that are sent twice.

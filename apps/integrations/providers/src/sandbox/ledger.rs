@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use app_rules::Currency;
 use app_rules::payments::payment::{DisputeState, ProviderRefundState};
-use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -118,7 +117,7 @@ pub(super) struct StoredDispute {
 }
 
 pub(super) fn now_ms() -> i64 {
-    Timestamp::now().as_millisecond()
+    grid::time::now_utc().as_millisecond()
 }
 
 impl StoredPayment {
@@ -245,7 +244,7 @@ impl Ledger {
             what: request.what,
             state,
             next: Vec::new(),
-            opened_at_s: Timestamp::now().as_second(),
+            opened_at_s: grid::time::now_utc().as_second(),
             stays_open: false,
             was_slow: false,
             may_take_days: request.may_take_days,

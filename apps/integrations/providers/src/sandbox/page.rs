@@ -31,7 +31,7 @@ pub(super) fn checkout(stored: &StoredPayment, back: &str) -> Response {
         false => ("Pay", ""),
     };
     let what = match stored.state {
-        State::Processing | State::WithBank | State::NoFunds => {
+        State::Processing | State::WithBank | State::NoFunds | State::TryLater => {
             format!("<p role=\"status\">The bank takes its time.</p>{back_link}")
         }
         State::Open => format!(

@@ -80,6 +80,9 @@ pub(super) async fn send_refund(
         if behaviour.refuses_refunds {
             return (State::Declined, false);
         }
+        if behaviour.defers_refunds {
+            return (State::TryLater, false);
+        }
         if behaviour.lacks_funds_for(&params.refund_id.to_string()) {
             return (State::NoFunds, false);
         }

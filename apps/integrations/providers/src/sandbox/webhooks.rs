@@ -66,7 +66,7 @@ impl WebhookEndpoint {
     }
 
     fn signature(&self, body: &str) -> String {
-        let at_s = jiff::Timestamp::now().as_second();
+        let at_s = grid::time::now_utc().as_second();
         let key = hmac::Key::new(hmac::HMAC_SHA256, self.secret.as_bytes());
         let tag = hmac::sign(&key, format!("{at_s}.{body}").as_bytes());
         format!("t={at_s},v1={}", hex::encode(tag))

@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::{Limits, PAGE_ENDPOINT};
+use crate::net::budget::{LimitSource, Limits, PAGE_ENDPOINT};
 use crate::net::service::{RequestError, Service, unknown_status};
 use crate::payments::open_payments::{ListPosition, StatusPage};
 use crate::payments::providers::{
@@ -124,10 +124,12 @@ impl Stripe {
         key: Reloading<String>,
         payment_methods: &[String],
     ) -> std::io::Result<Self> {
-        let first = key.get();
-        let is_test_key = first.starts_with("sk_test_") || first.starts_with("rk_test_");
-        let limits = if is_test_key { TEST_LIMITS } else { LIMITS };
-        let bearer = key.clone();
+        let (bearer, limited) = (key.clone(), key.clone());
+        let limits = LimitSource(std::sync::Arc::new(move || {
+            let key = limited.get();
+            let is_test_key = key.starts_with("sk_test_") || key.starts_with("rk_test_");
+            if is_test_key { TEST_LIMITS } else { LIMITS }
+        }));
         let service = Service::new(url, None, reason)?
             .with_authorization(move || format!("Bearer {}", bearer.get()));
         Ok(Self {
@@ -214,7 +216,7 @@ impl Stripe {
         &self,
         new_payment: &NewPayment<'_>,
     ) -> Result<CheckoutPage, RequestError> {
-        let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
+        let now_ms = grid::time::now_ms();
         let until_ms = new_payment
             .until
             .map(|until| until.as_millis() + SESSION_MS_MORE);

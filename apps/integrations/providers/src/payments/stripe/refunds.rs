@@ -25,6 +25,7 @@ pub(super) struct Refund {
     #[serde(default)]
     pub(super) created: u64,
     status: Option<String>,
+    failure_reason: Option<String>,
     pub(super) payment_intent: Option<String>,
     #[serde(default)]
     metadata: Value,
@@ -45,6 +46,15 @@ impl Refund {
             Some("pending" | "requires_action") => ProviderRefundState::WithBank,
             Some("failed" | "canceled") => ProviderRefundState::Failed,
             Some(state) => return Err(unknown_status("a refund", state)),
+        })
+    }
+
+    /// A new attempt cannot help with a closed card, a dispute or a cancellation.
+    fn refund_status(&self) -> Result<RefundStatus, RequestError> {
+        Ok(match (self.state()?, self.failure_reason.as_deref()) {
+            (ProviderRefundState::Failed, Some("insufficient_funds")) => RefundStatus::NoFunds,
+            (ProviderRefundState::Failed, Some("declined" | "unknown")) => RefundStatus::TryLater,
+            (state, _) => state.into(),
         })
     }
 
@@ -98,14 +108,15 @@ impl Stripe {
         let intent = session.payment_intent;
         let intent = intent.ok_or_else(|| RequestError::rejected("nobody has paid"))?;
         let existing = self.refunds_of(&intent).await?;
-        let (mut refunded, mut earlier, mut own_failed) = (0, 0, false);
+        let (mut refunded, mut earlier, mut own_failed) = (0, 0, None);
         for refund in &existing {
             let state = refund.state()?;
             let is_same_refund = refund.refund_id() == Some(new_refund.refund_id);
             if state == ProviderRefundState::Failed {
                 // A failure counts only for the job that caused it. Another job is a new attempt.
-                own_failed |=
-                    is_same_refund && refund.metadata["errand"] == ids.job_key.to_string();
+                if is_same_refund && refund.metadata["errand"] == ids.job_key.to_string() {
+                    own_failed = Some(refund.refund_status()?);
+                }
                 continue;
             }
             if is_same_refund {
@@ -114,8 +125,8 @@ impl Stripe {
             refunded += refund.amount;
             earlier += 1;
         }
-        if own_failed {
-            return Ok(RefundStatus::Rejected);
+        if let Some(refund_status) = own_failed {
+            return Ok(refund_status);
         }
         let left = session.amount_total.map(|total| total - refunded);
         let amount = amounts::to_refund(new_refund.money, left, earlier);
@@ -130,7 +141,7 @@ impl Stripe {
         ];
         let created: Result<Refund, _> = self.post("refund", "refunds", ids.key, &fields).await;
         match created {
-            Ok(refund) => Ok(refund.state()?.into()),
+            Ok(refund) => refund.refund_status(),
             Err(RequestError::Rejected { answer, .. }) if is_without_funds(&answer) => {
                 Ok(RefundStatus::NoFunds)
             }

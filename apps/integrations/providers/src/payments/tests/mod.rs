@@ -298,6 +298,24 @@ async fn only_a_providers_own_live_key_counts_as_live() {
 }
 
 #[tokio::test]
+async fn a_reloaded_live_key_gets_the_limits_of_a_live_account() {
+    let mut file = std::path::PathBuf::new();
+    let fixture = Fixture::with(None, |settings| {
+        file.clone_from(&settings.stripe.as_ref().expect("set").secret_key_file);
+        settings.yookassa = None;
+    })
+    .await;
+    let providers = fixture
+        .providers
+        .clone()
+        .with_limits(&crate::LimitSettings::default());
+    let budget = providers.all[0].provider.budget().expect("it has limits");
+    assert_eq!(budget.limits().pages_per_minute() as u64, 750);
+    std::fs::write(&file, "sk_live_4e").expect("written");
+    assert_eq!(budget.limits().pages_per_minute() as u64, 1_500);
+}
+
+#[tokio::test]
 async fn a_currency_that_no_provider_accepts_is_declined() {
     let fixture = Fixture::new().await;
     let (attempt, requests) = fixture.attempt(&open("JPY"), &[]).await;

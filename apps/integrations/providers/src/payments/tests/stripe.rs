@@ -285,6 +285,17 @@ async fn stripe_refunds_once() {
         let (attempt, _) = fixture.attempt(&task, &[paid.clone(), known]).await;
         assert_eq!(attempt, done(expected), "{status} of {job_key}");
     }
+    for (reason, expected) in [
+        ("declined", TaskResult::TryLater),
+        ("expired_or_canceled_card", TaskResult::Declined),
+    ] {
+        let mut failed = refund_object("re_1", "failed", Some(2));
+        failed["failure_reason"] = reason.into();
+        let (attempt, _) = fixture
+            .attempt(&task, &[paid.clone(), list(&json!([failed]))])
+            .await;
+        assert_eq!(attempt, done(expected), "{reason}");
+    }
     // Staff send it again after it has failed.
     let known = list(&json!([refund_object("re_1", "failed", Some(9))]));
     let made = (200, refund_object("re_2", "succeeded", Some(2)));

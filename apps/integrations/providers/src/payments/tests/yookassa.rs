@@ -148,6 +148,13 @@ async fn yookassa_refunds_once() {
     assert_eq!(attempt, done(TaskResult::NoFunds));
     let (attempt, _) = fixture.attempt(&task, &[list(&json!([none(2)]))]).await;
     assert_eq!(attempt, done(TaskResult::NoFunds));
+    for (reason, expected) in [
+        ("rejected_by_timeout", TaskResult::TryLater),
+        ("rejected_by_payee", TaskResult::Declined),
+    ] {
+        let known = list(&json!([refund_object("canceled", Some(2), Some(reason))]));
+        assert_eq!(fixture.attempt(&task, &[known]).await.0, done(expected));
+    }
     let responses = [list(&json!([none(9)])), (200, made)];
     let (attempt, _) = fixture.attempt(&task, &responses).await;
     assert_eq!(attempt, done(TaskResult::Paid));

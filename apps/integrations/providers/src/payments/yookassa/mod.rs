@@ -163,6 +163,7 @@ impl Refund {
         let why = self.cancellation_details["reason"].as_str();
         Ok(match (self.state()?, why) {
             (ProviderRefundState::Failed, Some("insufficient_funds")) => RefundStatus::NoFunds,
+            (ProviderRefundState::Failed, Some("rejected_by_timeout")) => RefundStatus::TryLater,
             (state, _) => state.into(),
         })
     }
@@ -379,12 +380,14 @@ impl YooKassa {
         for refund in existing {
             match refund.refund_status()? {
                 // For a different job this is no result: that job makes a new attempt.
-                refund_status @ (RefundStatus::Rejected | RefundStatus::NoFunds)
+                refund_status @ (RefundStatus::Rejected
+                | RefundStatus::NoFunds
+                | RefundStatus::TryLater)
                     if refund.was_sent_by(ids.job_key) =>
                 {
                     own_failed = Some(refund_status);
                 }
-                RefundStatus::Rejected | RefundStatus::NoFunds => {}
+                RefundStatus::Rejected | RefundStatus::NoFunds | RefundStatus::TryLater => {}
                 refund_status => return Ok(refund_status),
             }
         }
