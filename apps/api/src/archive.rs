@@ -218,11 +218,8 @@ async fn tickets(
 
 async fn orders(context: CallContext<'_>, (): (), list: FirstOnes) -> Result<OwnOrders, Failure> {
     let orders = holdings_of(context, (Kind::Event, list), |holding| holding.orders).await?;
-    let orders = orders.collect();
-    Ok(OwnOrders {
-        orders,
-        cancelled_tickets: Default::default(),
-    })
+    let orders: Vec<_> = orders.collect();
+    Ok(orders.into())
 }
 
 async fn bids(

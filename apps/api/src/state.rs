@@ -2,10 +2,14 @@
 
 use std::fmt::Debug;
 use std::sync::OnceLock;
+use std::time::Instant;
 
+use app_rules::UserId;
 use gateway::application::Setup;
+use gateway::cache::Cache;
 use gateway::{Failure, Shared};
 use metrics::Counter;
+use uuid::Uuid;
 
 use crate::accounts::captcha::Captcha;
 use crate::accounts::handles::HandleKey;
@@ -18,11 +22,16 @@ use crate::pictures::uploads::PictureUploads;
 use crate::quotas::status_cache::{STATUSES_CACHED_MAX, StatusCache};
 use crate::ticketing::documents::google::GoogleWallet;
 
+/// Pairs of a bidder and an auction. A pair that is evicted is checked again.
+const HOST_CHECKS_CACHED_MAX: usize = 20_000;
+
 #[derive(Debug)]
 pub(crate) struct AppState {
     pub(crate) logins: Logins,
     pub(crate) captcha: OnceLock<Captcha>,
     pub(crate) statuses: StatusCache,
+    /// When a user was found not to be the host of an auction.
+    pub(crate) host_checks: Cache<(UserId, Uuid), Instant>,
     pub(crate) google: GoogleWallet,
     /// Derives IDs from email addresses by a keyed hash, so that the addresses need not be stored.
     pub(crate) mailboxes: Mailboxes,
@@ -45,6 +54,7 @@ impl AppState {
             logins: Logins::new(setup.mode, &setup.settings.identity, setup.ticket_key),
             captcha: OnceLock::new(),
             statuses: StatusCache::new(STATUSES_CACHED_MAX),
+            host_checks: Cache::new(HOST_CHECKS_CACHED_MAX),
             google: GoogleWallet::default(),
             mailboxes: Mailboxes::new(setup.ticket_key.first()),
             naming: tokio::sync::OnceCell::new(),

@@ -404,7 +404,7 @@ fn reply_of(executed: Result<Executed<Reply>, GridError>) -> Result<Reply, GridE
 /// Converts the rejections that commands of all domains can get, so that no handler needs to know them.
 fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
     use app_rules::budget::Rejection::{EntityFull, MemoryFull};
-    use app_rules::domains::Rejection::{Budget, Origin, Suspension, Tickets};
+    use app_rules::domains::Rejection::{Budget, Erasure, Origin, Suspension, Tickets};
     use app_rules::suspension::Rejection::{CommandSkipped, EntitySuspended};
     use app_rules::ticketing::order::Rejection::Sale;
 
@@ -416,8 +416,8 @@ fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
         Budget(EntityFull {}) | Suspension(CommandSkipped {} | EntitySuspended {}) => {
             Err(Failure::refused(rejection.code(), rejection.to_string()))
         }
-        // The limits of a buyer's origin apply to the box office's and the waiting room's commands.
-        Origin(_) | Tickets(Sale(box_office::Rejection::TooManySeats { .. })) => {
+        // These also reject commands of auctions, the box office and waiting rooms.
+        Erasure(_) | Origin(_) | Tickets(Sale(box_office::Rejection::TooManySeats { .. })) => {
             Err(crate::calls::refused(rejection.clone()))
         }
         _ => Ok(reply),

@@ -129,7 +129,7 @@ impl PurchaseLog {
             return;
         }
         let note = PurchaseAttempt {
-            at_ms: jiff::Timestamp::now().as_millisecond(),
+            at_ms: grid::time::now_utc().as_millisecond(),
             operation,
             person: caller.user.0,
             address: caller.address,
@@ -182,7 +182,7 @@ impl PurchaseLog {
     pub fn take(&self, is_last: bool) -> Vec<PurchaseAttempt> {
         let now_ms = match is_last {
             true => i64::MAX,
-            false => jiff::Timestamp::now().as_millisecond(),
+            false => grid::time::now_utc().as_millisecond(),
         };
         self.take_at(now_ms)
     }

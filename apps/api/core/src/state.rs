@@ -13,7 +13,7 @@ use tickets::{Issuer, PassService, TicketSigner};
 use crate::grid::AppGrid;
 use crate::payments::providers::{PaymentSetup, ProviderQueries};
 use crate::purchases::PurchaseLog;
-use crate::ticketing::origins::Origins;
+use crate::ticketing::origin_hashes::Origins;
 use crate::ticketing::waiting_room::{self, Lobby};
 
 #[derive(Debug)]

@@ -6,15 +6,14 @@ use std::time::Duration;
 
 use axum::http::{Request, header};
 use gateway::auth::Caller;
+use gateway::cache::Cache;
 use gateway::quotas::is_subject_to_quotas;
 use gateway::{Detail, ErrorCode, Failure, Shared};
 use grid_config::Reloading;
 use http_client::{BoundedClient, Limits};
-use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::Semaphore;
-use tokio::time::Instant;
 
 use crate::state::StateExt;
 
@@ -24,12 +23,21 @@ pub(crate) const CAPTCHA_REQUIRED: &str = "captcha_required";
 const RESPONSE_BYTES_MAX: usize = 12 << 10;
 /// Further guests are asked to try again. They are not admitted, or a flood would switch the CAPTCHA off.
 const CHECKS_MAX: usize = 512;
+/// At least half as many of the latest requests can be repeated with a response that has been used.
+const PASSED_REQUESTS_MAX: usize = 65_536;
 const LIMITS: Limits = Limits {
     timeout: Duration::from_secs(3),
     response_bytes_max: 16 << 10,
 };
 const RETRY_MS: u64 = 2_000;
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+static JOB: grid::jobs::JobSpec = grid::jobs::JobSpec::new(
+    "captcha",
+    "verifies CAPTCHA responses",
+    "check captcha.secret_file and the provider's status. Meanwhile, captcha.when_down decides about new guests",
+)
+.on_demand(Duration::from_secs(600));
+
 /// The providers' error codes for faults that are not the visitor's.
 const OWN_FAULTS: [&str; 5] = [
     "missing-input-secret",
@@ -82,7 +90,8 @@ pub(crate) struct Captcha {
     when_down: WhenDown,
     client: BoundedClient,
     checks: Semaphore,
-    warned_at: Mutex<Option<Instant>>,
+    /// A provider accepts each response once, but a client repeats its request after a rejection or a lost reply.
+    passed_requests: Cache<u128, ()>,
 }
 
 #[derive(Deserialize)]
@@ -143,7 +152,7 @@ impl Captcha {
             when_down: settings.when_down,
             client: BoundedClient::new(verify_url, None, LIMITS)?,
             checks: Semaphore::new(CHECKS_MAX),
-            warned_at: Mutex::default(),
+            passed_requests: Cache::new(PASSED_REQUESTS_MAX),
         })
     }
 
@@ -185,27 +194,23 @@ impl Captcha {
             json!({"api": self.api, "script_url": self.script_url, "site_key": self.site_key});
         Failure::refused(CAPTCHA_REQUIRED, text.to_owned()).with(Detail::DomainFields(widget))
     }
-
-    fn warn(&self, cause: &str) {
-        let mut warned_at = self.warned_at.lock();
-        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-            *warned_at = Some(Instant::now());
-            tracing::warn!(cause, when_down = ?self.when_down, "CAPTCHA responses cannot be verified: check captcha.secret_file and the provider's status");
-        }
-    }
 }
 
 /// Checks that a visitor may become a guest. A browser that cannot load the widget sends any response, which passes only while the
-/// provider is down for the gateway too.
+/// provider is down for the gateway too. Requests with the same `request_id` must lead to the same guest.
 pub(crate) async fn check(
     shared: &Shared,
     visitor: &Caller,
     response: Option<&str>,
+    request_id: Option<u128>,
 ) -> Result<(), Failure> {
     let captcha = shared.state().captcha.get();
     let Some(captcha) = captcha.filter(|_| is_subject_to_quotas(shared, visitor)) else {
         return Ok(());
     };
+    if request_id.is_some_and(|id| captcha.passed_requests.get(id).is_some()) {
+        return Ok(());
+    }
     let response = response.filter(|it| (1..=RESPONSE_BYTES_MAX).contains(&it.len()));
     let response = response.ok_or_else(|| captcha.required())?;
     let _check = captcha.checks.try_acquire().map_err(|_| {
@@ -225,9 +230,10 @@ pub(crate) async fn check(
             )
         }
     };
-    if let Err(cause) = verdict {
-        captcha.warn(&cause);
+    if let Some(id) = request_id.filter(|_| result.is_ok()) {
+        captcha.passed_requests.insert(id, ());
     }
+    shared.grid.client.jobs().record(&JOB, "", &verdict);
     metrics::counter!("gateway_captchas_total", "outcome" => outcome).increment(1);
     result
 }

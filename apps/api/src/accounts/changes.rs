@@ -5,14 +5,15 @@ use app_api_core::{AppGrid, ContextExt, CoreExt};
 use app_rules::UserId;
 use app_rules::accounts::handle::HandleOp;
 use app_rules::accounts::person::{Account, AccountChange, AccountCommand, Identifier, Rejection};
-use gateway::Failure;
 use gateway::calls::CallContext;
 use gateway::grid::CommandKey;
+use gateway::{Failure, Shared};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::codes::typed;
 use super::passkeys::NewPasskey;
+use super::registration::{LOGIN_RULE, PHONE_RULE};
 use super::sessions::{OwnAccount, apply, change_key, fresh_session};
 use super::{guests, passwords, second_factor, store};
 use crate::state::StateExt;
@@ -26,9 +27,9 @@ pub(super) struct ChangeAccount {
     mail: Option<String>,
     /// A new phone number; needs `code`. An empty string removes the number.
     phone: Option<String>,
-    /// The code that `request_code` sent to the new email address or phone number.
+    /// The code that `request_code` sent to the new email address or phone number. For `login`: to the account's email address.
     code: Option<String>,
-    /// A new login name. An empty string removes it.
+    /// A new login name. An empty string removes it. It needs `code` if `gateway.identity.login_change_needs_code` is set.
     login: Option<String>,
     /// A new password, of at least ten characters. All other sessions end.
     password: Option<String>,
@@ -62,6 +63,7 @@ pub(super) async fn change(
     };
     guests::join_at_login(shared, address).await;
     let account = store::require_account(context.grid(), caller.user).await?;
+    super::identities::record_tagged_address(shared, caller.user, &account).await;
     Ok(OwnAccount::of(caller.user, *account, &caller))
 }
 
@@ -107,22 +109,14 @@ async fn validate(
         sent.login.as_deref().map(str::trim),
     ) {
         (Some(""), _) => return Ok(AccountChange::Phone(None)),
-        (_, Some("")) => return Ok(AccountChange::Login(None)),
         (Some(text), _) => {
-            let rule = "phone: a number with its country, such as +49 170 1234567";
             let name = naming
                 .phone(text)
-                .ok_or_else(|| Failure::bad_request(rule))?;
+                .ok_or_else(|| Failure::bad_request(PHONE_RULE))?;
             return Ok(AccountChange::Phone(Some(claim(name, show_code()).await?)));
         }
         (_, Some(text)) => {
-            let rule = "login: 3 to 32 of the letters a to z, digits, dots, hyphens and underscores, with a letter first";
-            let name = naming
-                .login(text)
-                .ok_or_else(|| Failure::bad_request(rule))?;
-            return Ok(AccountChange::Login(Some(
-                claim(name, HandleOp::Claim(user)).await?,
-            )));
+            return change_login((shared, key), (user, account), text, sent.code.as_deref()).await;
         }
         (None, None) => {}
     }
@@ -160,8 +154,55 @@ async fn validate(
     }
 }
 
+/// A login name has no channel of its own, so its code goes to the account's email address.
+async fn change_login(
+    (shared, key): (&Shared, CommandKey),
+    (user, account): (UserId, &Account),
+    text: &str,
+    code: Option<&str>,
+) -> Result<AccountChange, Failure> {
+    let (grid, naming) = (shared.app_grid(), store::naming(shared).await?);
+    let name = (!text.is_empty()).then(|| {
+        naming
+            .login(text)
+            .ok_or_else(|| Failure::bad_request(LOGIN_RULE))
+    });
+    let name = name.transpose()?;
+    if let Some(code) = code {
+        // A name that is taken must not use the code up.
+        if let Some(name) = &name {
+            check_is_free(grid, name, Some(user)).await?;
+        }
+        let shown = HandleOp::ShowCode {
+            shown: typed(code),
+            newcomer: user,
+        };
+        store::act_once(grid, key.subkey(b"code"), account.mail.handle, shown).await?;
+    } else if shared.settings.identity.login_change_needs_code {
+        let rule =
+            "code: needed to change the login name; request one for the account's email address";
+        return Err(Failure::bad_request(rule));
+    }
+    Ok(AccountChange::Login(match name {
+        Some(name) => Some(claim_handle((grid, key), user, name, HandleOp::Claim(user)).await?),
+        None => None,
+    }))
+}
+
+/// Fails with `taken` if a handle has an owner other than `user`.
+pub(super) async fn check_is_free(
+    grid: &AppGrid,
+    name: &Identifier,
+    user: Option<UserId>,
+) -> Result<(), Failure> {
+    match store::handle(grid, name.handle).await?.owner {
+        Some(owner) if Some(owner) != user => Err(store::refused(Rejection::Taken {})),
+        _ => Ok(()),
+    }
+}
+
 /// Claims a handle for the user. Fails with `taken` if another user owns it.
-async fn claim_handle(
+pub(super) async fn claim_handle(
     (grid, key): (&AppGrid, CommandKey),
     user: UserId,
     name: Identifier,

@@ -3,6 +3,7 @@
 
 use app_rules::UserId;
 use app_rules::accounts::person::{Identifier, parse_email, without_invisible};
+use app_rules::auctions::saleroom::Party;
 use credentials::address::{
     canonical_mail, mailbox_name, read_login, read_phone, read_phone_as_typed,
 };
@@ -43,6 +44,11 @@ impl HandleKey {
     /// The ID under which the grid counts a recipient's codes. For an address without a `+tag`, it equals the address's handle.
     pub(crate) fn mailbox(&self, recipient: &str) -> Uuid {
         self.handle("mail", &mailbox_name(recipient))
+    }
+
+    /// The same for billing details that differ only in case, accents, spacing and punctuation.
+    pub(crate) fn billing(&self, party: &Party) -> Uuid {
+        self.handle("billing", &party.comparable())
     }
 
     /// Parses an email address, a phone number with its country code, or a login name.

@@ -116,7 +116,8 @@ impl AccountKeys {
         let mut validation = Validation::new(Algorithm::HS256);
         validation.set_issuer(&[ISSUER]);
         validation.set_audience(&[ISSUER]);
-        validation.leeway = 0;
+        // The library would use the machine's clock.
+        validation.validate_exp = false;
         Self {
             names: derive("spacegrid names of accounts"),
             totp_keys: derive("spacegrid secrets of authenticator apps"),
@@ -231,6 +232,9 @@ impl SessionTokens for AccountKeys {
         });
         let read = attempts.find(|read| !matches!(read, Err(TokenError::Signature)));
         let claims = read.unwrap_or(Err(TokenError::Signature))?.claims;
+        if claims.exp < grid::time::now_s() {
+            return Err(TokenError::Expired);
+        }
         let roles = Roles::of(claims.roles.iter().map(String::as_str), ROLES);
         let user = UserId(claims.sub);
         Ok(Caller {

@@ -9,53 +9,15 @@ use gateway::auth::{Caller, Role, random};
 use gateway::calls::CallContext;
 use gateway::convert::now;
 use gateway::{Failure, Shared};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use uuid::Uuid;
 
 use super::codes::{check_person, known_device, typed};
 use super::keys::{Purpose, ids};
+use super::login_request::LogIn;
 use super::merge::{self, FormerUser};
-use super::passkeys::ShownPasskey;
 use super::sessions::{self, RefreshToken, SessionTokens, label};
-use super::{consent, guests, passwords, second_factor, store};
+use super::{changes, consent, guests, identities, passwords, registration, second_factor, store};
 use crate::state::StateExt;
-
-/// Log in with `who` and `code` or `password`, or with `link`, `passkey` or `provider`. A code or link for an email
-/// address without an account creates one. The caller's previous identity, as a guest or a user of the identity
-/// provider, is merged into the account.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct LogIn {
-    /// An email address, a phone number or a login name.
-    who: Option<String>,
-    /// The one-time code that `request_code` sent.
-    code: Option<String>,
-    /// The text after `#link=` in the email that `request_code` sent.
-    link: Option<String>,
-    /// The account's password.
-    password: Option<String>,
-    /// An assertion from one of the account's passkeys.
-    passkey: Option<ShownPasskey>,
-    /// Log in to the account that is linked to the identity provider's token in this request.
-    #[serde(default)]
-    provider: bool,
-    /// A new password; needs a code or link from an email. All other sessions end.
-    new_password: Option<String>,
-    /// The user's name. Ignored if they already have one.
-    name: Option<String>,
-    /// The language of emails. Ignored if the user has already chosen one.
-    language: Option<String>,
-    /// This device's label in the list of sessions.
-    label: Option<String>,
-    /// The `device` token from an earlier login. Strangers' wrong passwords do not throttle a known device.
-    device: Option<String>,
-    /// After `second_factor_needed`: a code of the authenticator app, or a recovery code. Send the other fields again.
-    second_factor: Option<String>,
-    /// The version of the terms that the user accepts: `accounts.consent.version` of `GET /v1/login`. With any other text, a
-    /// registration gets `consent_needed` and an existing account logs in.
-    consent: Option<String>,
-}
 
 /// The user who is logging in, and their proof of identity.
 struct LoginSubject {
@@ -105,6 +67,7 @@ pub(super) async fn log_in(
     shared.logins().accounts()?;
     shared.edge.charge_login_attempt(&caller)?;
     check_person(sent.name.as_ref(), sent.language.as_ref())?;
+    sent.form = Box::pin(registration::read(shared, &mut sent)).await?;
     let tokens = match Box::pin(authenticate(shared, &caller, &mut sent)).await {
         Ok(found) => Box::pin(complete_login(shared, &caller, found, sent)).await,
         Err(failure) => Err(failure),
@@ -227,7 +190,7 @@ async fn by_code(
     })
 }
 
-/// Checks the second factor and the consent while the emailed code is still valid, so that the client can repeat the request with them.
+/// Checks the second factor, the consent and a new login name while the emailed code is still valid, so that the client can repeat the request with them.
 /// Returns the user whose second factor was accepted.
 async fn before_using_code(
     shared: &Shared,
@@ -240,13 +203,17 @@ async fn before_using_code(
     }
     let found = store::account_of_owner(grid, id, owner).await?;
     let consent = consent::at_login(shared, sent.consent.as_deref(), found.is_none());
+    let form = sent.form.as_ref().filter(|_| found.is_none());
     let app = found.and_then(|(user, account)| Some((user, account.totp?)));
-    if consent.is_ok() && app.is_none() {
+    if consent.is_ok() && app.is_none() && form.is_none() {
         return Ok(None);
     }
     // The code comes first: the other rejections reveal whether the address has an account.
     store::act(grid, id, HandleOp::CheckCode(shown.clone())).await?;
     consent?;
+    if let Some(login) = form.and_then(|form| form.login.as_ref()) {
+        changes::check_is_free(grid, login, None).await?;
+    }
     let Some((user, app)) = app else {
         return Ok(None);
     };
@@ -309,6 +276,11 @@ async fn complete_login(
         Some(Registration { former }) => former,
         None => merge::mergeable_user(shared, caller, mail).await?,
     };
+    let form = sent.form.filter(|_| before.is_none());
+    if let Some(login) = form.as_ref().and_then(|form| form.login.clone()) {
+        let key = shared.app_grid().command_key(user, None)?;
+        changes::claim_handle((shared.app_grid(), key), user, login, HandleOp::Claim(user)).await?;
+    }
     let links = link(shared, former, user).await?;
     let mut merged = None;
     if let Some(former_id) = former.map(|it| it.user).filter(|id| *id != user) {
@@ -332,7 +304,6 @@ async fn complete_login(
         secret: Uuid::from_u128(random()?),
     };
     let enter = Enter {
-        registration: Default::default(),
         proof: found.proof,
         session: Session {
             id: key.session_id,
@@ -348,6 +319,7 @@ async fn complete_login(
         moves_in: merged.as_ref().map(|own| own.user),
         links,
         consent,
+        registration: form,
     };
     let account = open_session(shared, user, enter, before.is_none()).await?;
     sessions::end_tokens(shared, before.as_deref(), Some(&account)).await?;
@@ -355,6 +327,7 @@ async fn complete_login(
         merge::transfer_money(grid, &own, user).await;
     }
     guests::join_at_login(shared, mail).await;
+    identities::record_tagged_address(shared, user, &account).await;
     // Revoke the guest's token, so that it gives no access to the new account. This counts as a logout, and logouts are
     // limited per IP address: beyond the limit, the token stays valid for the rest of its day.
     let was_guest = before.is_none() && shared.logins().is_guest(user);

@@ -69,6 +69,10 @@ impl Logins {
         guests.ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
     }
 
+    pub(crate) const fn has_accounts(&self) -> bool {
+        self.has_accounts
+    }
+
     pub(crate) fn has_guests(&self) -> bool {
         self.guests.is_some()
     }

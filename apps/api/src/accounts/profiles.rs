@@ -2,25 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use app_api_core::ContextExt;
 use app_api_core::calls::{
-    DomainResult, as_caller, basic_command_with, command, command_with, fingerprint_of, forward,
-    query, query_with,
+    DomainResult, as_caller, basic_command_with, command, command_with, fingerprint_of, query,
+    query_with,
 };
 use app_rules::accounts::person::{
-    self, ConfirmMail, ForgetPerson, GiveConsent, Person, PersonQuery, PersonSaved, Subject,
+    self, ConfirmMail, GiveConsent, Person, PersonQuery, PersonSaved, Subject,
 };
-use app_rules::{LEVEL_RECOVERY, UserId};
-use gateway::Failure;
 use gateway::calls::Permission::{LoggedIn, Owner, Staff};
-use gateway::calls::{Call, CallContext};
+use gateway::calls::{Call, CallContext, Cost};
 use gateway::quotas::{Meter, Quota};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{codes, guests, managers, personal_data, profile, sessions, store};
-use crate::auctions::bidders;
-use crate::payments::wallets;
+use super::{codes, erasure, guests, personal_data, profile};
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
@@ -30,7 +25,8 @@ pub(crate) fn calls() -> Vec<Call> {
         basic_command_with("confirm_mail", "/v1/person/confirm-mail", confirm_mail),
         command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", LoggedIn)
             .quota(Quota::Each(Meter::Records)),
-        basic_command_with("forget_person", "/v1/person/forget", forget_person),
+        basic_command_with("forget_person", "/v1/person/forget", erasure::forget_person)
+            .rate_cost(Cost::AllPartitions),
         query_with(
             "personal_data",
             "/v1/person/data",
@@ -94,53 +90,5 @@ async fn confirm_mail(
     let before = guests::confirmed_address(shared, user).await?;
     let done = as_caller(context, &fingerprint, ConfirmMail { code }.into()).await?;
     Box::pin(guests::follow_address(shared, user, before)).await?;
-    Ok(done)
-}
-
-/// Merged user IDs are erased with their account, whose partition cannot see their wallets.
-async fn check_merged_wallets(context: CallContext<'_>, merged: &[UserId]) -> Result<(), Failure> {
-    let grid = context.grid();
-    if grid.client.feature_level() < LEVEL_RECOVERY {
-        return Ok(());
-    }
-    for &user in merged {
-        let all = wallets::of(grid, user).await?.wallets;
-        let has_money = all
-            .iter()
-            .any(|wallet| wallet.balance.available.minor > 0 || wallet.balance.held.minor > 0);
-        if has_money && store::account(grid, user).await?.is_none() {
-            return Err(store::refused(person::Rejection::WalletNotEmpty {}));
-        }
-    }
-    Ok(())
-}
-
-/// Erasing an account needs a recent login or a manager, and revokes the account's tokens.
-async fn forget_person(
-    context: CallContext<'_>,
-    (): (),
-    sent: ForgetPerson,
-) -> DomainResult<PersonSaved> {
-    let caller = context.by.caller;
-    let user = sent.user.unwrap_or(caller.user);
-    let account = store::account(context.grid(), user).await?;
-    let is_own_request = user == caller.user && !(caller.is_manager && sent.user.is_some());
-    if let Some(account) = account.as_ref().filter(|_| is_own_request) {
-        sessions::fresh_session(&caller, account)?;
-        Box::pin(check_merged_wallets(context, &account.moved_in)).await?;
-    }
-    if let Some(account) = &account
-        && (user == caller.user || caller.is_manager)
-    {
-        managers::check_not_last(context, user, account).await?;
-    }
-    if user == caller.user || caller.is_manager {
-        Box::pin(bidders::prepare_erasure(context, user)).await?;
-    }
-    let address = guests::confirmed_address(context.shared, user).await?;
-    let command = sent.into();
-    let done = forward(context, command).await?;
-    sessions::end_tokens(context.shared, account.as_deref(), None).await?;
-    Box::pin(guests::follow_address(context.shared, user, address)).await?;
     Ok(done)
 }

@@ -53,6 +53,8 @@ struct LoginOptions<'a> {
     /// Whether events can ask buyers to confirm an email address.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     limits_buyers: bool,
+    /// Tells the pages which fields the grid knows before its upgrade is finished.
+    feature_level: u16,
     /// The phone wallets that tickets can be added to.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     passes: Vec<&'static str>,
@@ -97,6 +99,7 @@ async fn login(State(shared): State<Arc<Shared>>) -> HttpResult {
         needs_mail: payments.is_some_and(|payments| payments.needs_mail),
         sends_mail,
         limits_buyers: sends_mail && shared.grid.client.feature_level() >= LEVEL_FAIR_ON_SALE,
+        feature_level: shared.grid.client.feature_level(),
         passes: shared.core().issuer.passes(),
         not_offered: features::not_offered(&shared),
     })?;
@@ -120,12 +123,8 @@ async fn guest(State(shared): State<Arc<Shared>>, request: Parts, body: Body) ->
     if shared.state().captcha.get().is_some() {
         // Released clients send no body. The rejection says what to send.
         let response = body.json::<NewGuest>().await.ok().and_then(|it| it.captcha);
-        captcha::check(
-            &shared,
-            &caller_or_guest(&shared, &request),
-            response.as_deref(),
-        )
-        .await?;
+        let visitor = caller_or_guest(&shared, &request);
+        captcha::check(&shared, &visitor, response.as_deref(), None).await?;
     }
     let user = shared
         .app_grid()

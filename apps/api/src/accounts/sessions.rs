@@ -6,7 +6,7 @@ use app_api_core::roles::{BIDDER, BUYER, CASHIER, STEWARD};
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::accounts::person::{Account, AccountCommand, Rejection, StaffRole};
 use app_rules::{LEVEL_ACCOUNTS, Moment, UserId};
-use gateway::auth::{Caller, Role, TOKEN_LIFE_S};
+use gateway::auth::{Caller, RestoreCutoff, Role, TOKEN_LIFE_S};
 use gateway::calls::CallContext;
 use gateway::convert::now;
 use gateway::grid::CommandKey;
@@ -78,7 +78,7 @@ pub(super) fn tokens(
     let given = account.roles.iter().copied().map(token_role);
     let roles = match user == key.user {
         true => [BIDDER].into_iter().chain(given).collect(),
-        // The rules tell hosts, sellers and marked bidders by their user ID, so a merged ID must not bid.
+        // A merged ID only gives access to earlier purchases.
         false => vec![BUYER],
     };
     let roles = roles.iter().map(|role| role.name.to_owned()).collect();
@@ -132,8 +132,12 @@ pub(super) async fn renew(
     let account = store::account(context.grid(), user)
         .await?
         .ok_or_else(ended)?;
+    let ended_before_s = RestoreCutoff::Sessions.of(&shared.grid.client.revocations().borrow());
     let session = account
         .session(session_id, now)
+        .filter(|session| {
+            ended_before_s.is_none_or(|at_s| session.since.as_millis() / 1_000 >= at_s)
+        })
         .filter(|session| keys.is_name(Purpose::Session, secret.as_bytes(), session.secret));
     if session.ok_or_else(ended)?.seen_at + SEEN_MS <= now {
         store::submit(context.grid(), user, AccountCommand::Seen(session_id)).await?;

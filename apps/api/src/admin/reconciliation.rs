@@ -56,8 +56,7 @@ pub(super) async fn act(
     body: Body,
 ) -> HttpResult {
     check_upgraded(&shared)?;
-    let request: ActionRequest = serde_json::from_str(&body.text().await?)
-        .map_err(|error| Failure::bad_request(error.to_string()))?;
+    let request: ActionRequest = RawRequest::Body(&body.text().await?).read()?;
     let command = match (request.action, request.record) {
         (Action::Status, None) => Command::Status {},
         (Action::Confirm, None) => Command::Confirm {},

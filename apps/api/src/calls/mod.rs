@@ -17,7 +17,7 @@ use gateway::calls::CallTable;
 use gateway::{spaces, units};
 
 use crate::accounts::{self, gifts, notifications, profiles};
-use crate::auctions::{import, live, office, saleroom, video};
+use crate::auctions::{bidders, import, live, office, saleroom, video};
 use crate::payments::wallets;
 use crate::ticketing::{orders, places, plans, shows};
 use crate::{archive, desk, management};
@@ -33,6 +33,8 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
         app_api_core::ticketing::queries::calls(),
         waiting_room::commands::calls(),
         waiting_room::queries::calls(),
+        waiting_room::marker::calls(),
+        waiting_room::places::calls(),
         wallets::calls(),
         orders::calls(),
         profiles::calls(),
@@ -57,6 +59,10 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
     let topics = TOPIC_KINDS.iter().map(|topic| topic.kind).collect();
     let calls = tables.into_iter().flatten().map(|mut call| {
         call.destroys = destructive::target_reader(call.standard_name());
+        // The crate of the hot calls does not know accounts.
+        if call.name == "place_bid" {
+            call.precheck = Some(bidders::check_not_host);
+        }
         call
     });
     CallTable::new(calls.collect(), topics)

@@ -104,12 +104,15 @@ impl Site {
         {
             let address = files.add("", name, bytes.clone());
             if name == "icon.svg" {
-                placeholders.insert("icon", address);
+                // A request for the icon would open a second connection, with its own handshake.
+                let inline = format!("data:image/svg+xml;base64,{}", STANDARD.encode(bytes));
+                placeholders.extend([("icon", address), ("inline_icon", inline)]);
             }
         }
         if let Some((name, bytes)) = &frame.logo {
             let address = files.add("", name, bytes.clone());
-            placeholders.extend([("icon", address.clone()), ("logo", address)]);
+            placeholders
+                .extend(["icon", "inline_icon", "logo"].map(|name| (name, address.clone())));
         }
         let icon = placeholders.get("icon").map_or("", String::as_str);
         files.add("", "site.webmanifest", frame.manifest(icon).into());

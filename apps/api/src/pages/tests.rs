@@ -350,7 +350,7 @@ fn the_waiting_page_is_one_small_file_whose_script_cannot_end_early() {
     let sentences = languages.map(|name| weight(served(&SITE, name, Some("waiting"))));
     let bytes = weight(page) + sentences.max().expect("a language");
     // With the headers, the marker and the place, a visit must stay below 30 kB.
-    assert!(bytes <= 25_500, "{bytes} bytes");
+    assert!(bytes <= 26_000, "{bytes} bytes");
 }
 
 /// [`bundle`] supports no other syntax.

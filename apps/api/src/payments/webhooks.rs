@@ -58,7 +58,7 @@ async fn receive(
     if provider == "stripe" {
         let signature = headers.get("stripe-signature");
         let signature = signature.and_then(|value| value.to_str().ok());
-        let now_s = jiff::Timestamp::now().as_second();
+        let now_s = grid::time::now_utc().as_second();
         let is_signed = settings
             .stripe_secret
             .as_ref()

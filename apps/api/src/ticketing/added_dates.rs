@@ -180,6 +180,7 @@ pub(super) async fn add_date(
         staff: Some(terms.staff),
         guests_per_address: terms.guests_per_address,
         confirmed_buyers: terms.confirmed_buyers.then_some(true),
+        pay_minutes: (terms.pay_minutes > 0).then_some(terms.pay_minutes),
         ..EditEvent::of(event_id)
     };
     let supports_schedules = context::supports_schedules(context);

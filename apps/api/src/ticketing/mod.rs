@@ -12,6 +12,7 @@ pub(crate) mod orders;
 pub(crate) mod ownership;
 pub(crate) mod places;
 pub(crate) mod plans;
+mod resending;
 mod schedule;
 pub(crate) mod shows;
 pub(crate) mod terms;

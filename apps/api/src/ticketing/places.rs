@@ -109,7 +109,6 @@ async fn new_guest(
             "guests cannot buy on this site: log in first",
         ));
     }
-    captcha::check(shared, &visitor, captcha).await?;
     let origins = &shared.core().origins;
     let mut bits = match context.by.key {
         None => random()?,
@@ -128,6 +127,7 @@ async fn new_guest(
             origins.hash(event_id, b'g', &input.concat())
         }
     };
+    captcha::check(shared, &visitor, captcha, context.by.key.map(|_| bits)).await?;
     let draw = || {
         bits = origins.hash(event_id, b'n', &bits.to_be_bytes());
         shared.logins().guest_id(bits)
@@ -139,6 +139,11 @@ async fn new_guest(
 
 /// Rejects limits of buyers that this grid cannot apply.
 pub(super) fn check_limits(context: CallContext<'_>, edit: &EditEvent) -> Result<(), Failure> {
+    if edit.pay_minutes.is_some() {
+        context
+            .grid()
+            .require(app_rules::LEVEL_PERSONS, "`pay_minutes`")?;
+    }
     if edit.limits_buyers() {
         let feature = "`guests_per_address` and `confirmed_buyers`";
         context.grid().require(LEVEL_FAIR_ON_SALE, feature)?;

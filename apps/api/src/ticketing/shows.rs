@@ -17,14 +17,13 @@ use app_rules::accounts::person::BuyerName;
 use app_rules::domains::{self, Command};
 use app_rules::ticketing::box_office::{self, SeatRequest, seat_count};
 use app_rules::ticketing::order::{
-    self, ChoosePrices, CounterOrder, CounterSale, HoldPrices, MoveTicket, Order, SendTickets,
-    TicketTransferred,
+    self, ChoosePrices, CounterOrder, CounterSale, HoldPrices, MoveTicket, TicketTransferred,
 };
 use app_rules::ticketing::show::{
-    AboutArtist, Answer, Artist, ArtistQuery, ArtistsQuery, Displaced, EditHall, EventFigures,
-    EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery, KeepArtist,
-    LIST_ROWS_MAX, OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show, ShowLine, ShowQuery,
-    ShowsQuery, TicketInvoice, TicketInvoiceQuery,
+    AboutArtist, Answer, Artist, ArtistQuery, ArtistsQuery, DeleteEvent, Displaced, EditHall,
+    EventDeleted, EventFigures, EventFiguresQuery, EventOffice, HallEdit, HallEffect,
+    HoldPricesQuery, KeepArtist, LIST_ROWS_MAX, OfficeQuery, PaidBy, Right, SeatChange, SeatGroup,
+    Show, ShowLine, ShowQuery, ShowsQuery, TicketInvoice, TicketInvoiceQuery,
 };
 use app_rules::{EventId, Named, UserId, fold};
 use gateway::Failure;
@@ -63,6 +62,8 @@ pub(crate) fn calls() -> Vec<Call> {
         query_with("event_office", "/v1/shows/office", LoggedIn, with_people),
         basic_command_with("find_event_staff", "/v1/shows/find-staff", find_staff)
             .rate_cost(Cost::AllPartitions),
+        command::<DeleteEvent, EventDeleted>("delete_event", "/v1/shows/delete", LoggedIn)
+            .quota(Quota::Commands),
         basic_command_with("edit_event", "/v1/shows/edit", edit_event)
             .guarded(&Guard::Event(None))
             .body_limit(EDIT_BYTES_MAX),
@@ -84,8 +85,13 @@ pub(crate) fn calls() -> Vec<Call> {
             .rate_cost(Cost::AllPartitions),
         basic_command_with("sell_at_counter", "/v1/shows/counter", sell_at_counter),
         basic_command::<MoveTicket, TicketTransferred>("move_ticket", "/v1/tickets/move"),
-        command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", LoggedIn)
-            .quota(Quota::Each(Meter::Mails)),
+        command_with(
+            "send_tickets",
+            "/v1/tickets/send",
+            LoggedIn,
+            super::resending::send_tickets,
+        )
+        .quota(Quota::Each(Meter::Mails)),
     ];
     let buying = [
         query::<HoldPricesQuery, HoldPrices>("hold_prices", "/v1/orders/prices", LoggedIn),

@@ -52,6 +52,7 @@ pub(crate) fn first_edit(event_id: Uuid, body: &mut EventBody) -> Option<EditEve
         billing: body.billing.take(),
         guests_per_address: body.guests_per_address,
         confirmed_buyers: body.confirmed_buyers,
+        pay_minutes: body.pay_minutes,
         ..nothing.clone()
     };
     (edit != nothing).then_some(edit)

@@ -20,6 +20,7 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 use uuid::Uuid;
 
+pub(crate) const PARTITIONS: u32 = 4;
 /// How long anything may take before the test fails.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -212,7 +213,7 @@ impl Grid {
                 gateway_address: gateway_address.to_owned(),
                 listener: setup.listener,
                 cluster: ClusterSettings {
-                    partitions: 4,
+                    partitions: PARTITIONS,
                     apps,
                     replicas,
                     ..ClusterSettings::default()

@@ -30,7 +30,7 @@ fn requests(call: &str, key: &str) -> Vec<Value> {
     let forms = match call {
         "space_read" => vec![json!({"key": key}), json!({"key": key, "stale": true})],
         "space_write" => vec![json!({"key": key, "value": {"n": 1}})],
-        "space_delete" => vec![json!({"key": key})],
+        "space_delete" | "space_touch" => vec![json!({"key": key})],
         "space_patch" => vec![json!({"key": key, "patch": {}, "if_version": 1})],
         "space_increment" => vec![json!({"key": key, "field": "n", "by": 1})],
         "space_ack" | "space_renew" | "space_release" => vec![json!({"key": key, "version": 1})],
@@ -39,7 +39,10 @@ fn requests(call: &str, key: &str) -> Vec<Value> {
                 .map(|key| json!({"op": "write", "key": key, "value": {}}));
             vec![json!({"operations": operations})]
         }
-        "space_query" => filters.into(),
+        "space_query" | "space_count" => {
+            let range = json!({"prefix": key, "where": {"n": {"gte": 0}}});
+            filters.into_iter().chain([range]).collect()
+        }
         "space_take" => [
             filters,
             [json!({"key": key}), json!({"prefix": key, "wait_ms": 1})],

@@ -213,6 +213,8 @@ pub fn submit<'a>(
     let wait = match &command {
         // A page follows each of its holds, and does not wait for the reply.
         Command::Follow(follow) if follow.hold_id.is_some() => Wait::Piggybacked,
+        // The payment page takes far longer than this wait.
+        Command::Tickets(OrderCommand::Checkout(_)) => Wait::Piggybacked,
         _ => Wait::Never,
     };
     let feature_level = context.grid().client.feature_level();

@@ -220,6 +220,9 @@ pub struct EventBody {
     pub guests_per_address: Option<u32>,
     /// Whether every buyer needs a confirmed email address, with one place and one seat limit for each mailbox.
     pub confirmed_buyers: Option<bool>,
+    /// The time to pay, from the opening of a basket's first payment page: 5 to 60 minutes. With 0, the default, it ends five
+    /// minutes after the hold would have.
+    pub pay_minutes: Option<u8>,
 }
 
 /// Either `seats` by their labels, at most 100, or a `quantity` of the best available, in one `section` or anywhere.

@@ -17,7 +17,7 @@ use super::origins::{SecondAttempt, buyer_command, first_origin, needs_confirmat
 use super::shared_codes::{Retries, is_used_up};
 use super::signing::sign_all;
 use super::views::ticket;
-use super::waiting_room;
+use super::waiting_room::commands::check_pass;
 use crate::calls::context::ContextExt;
 use crate::convert;
 use crate::protocol::amount::MoneyView;
@@ -85,7 +85,7 @@ async fn hold_seats(
     let choice = seat_choice(body)?;
     // A presale code needs no pass, and only the event knows whether a code is one.
     if pass.is_some() || choice.code().is_none() {
-        waiting_room::check_pass(context, event_id, pass.as_deref())?;
+        check_pass(context, event_id, pass.as_deref())?;
     }
     let origin = first_origin(context, EventId(event_id));
     let mut held = match submit_hold(&context, (event_id, origin), choice.clone()) {

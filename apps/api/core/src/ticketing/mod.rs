@@ -5,6 +5,7 @@ pub mod event_details;
 pub mod hall;
 pub mod holds;
 pub mod map;
+pub mod origin_hashes;
 pub mod origins;
 pub mod queries;
 pub(crate) mod rejections;

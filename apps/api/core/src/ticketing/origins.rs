@@ -4,8 +4,6 @@
 //! A request first goes to its event with what the caller's token and connection show. Only if the event wants a mailbox does the
 //! gateway read the buyer's profile and send the request again, so most buyers cost no further query.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use app_rules::accounts::person;
 use app_rules::domains::{Answer, DomainQuery};
 use app_rules::ticketing::origin::{BuyerRequest, Origin, Rejection, Wanted};
@@ -14,44 +12,12 @@ use credentials::address::mailbox_name;
 use gateway::Failure;
 use gateway::calls::{CallContext, Requester};
 use gateway::quotas::{is_subject_to_quotas, network_of};
-use grid_core::KeySecret;
 use processing_unit::domain::message::Rejection as _;
 use uuid::Uuid;
 
 use crate::calls::context::ContextExt;
 use crate::calls::{self, on_own_behalf};
 use crate::state::CoreExt;
-
-#[derive(Debug)]
-pub struct Origins {
-    secret: KeySecret,
-    sends_mail: AtomicBool,
-}
-
-impl Origins {
-    pub(crate) fn new(ticket_key: &[u8; 32]) -> Self {
-        // Another seed than that of idempotency keys, whose input a client chooses.
-        let seed = ticket_key.map(|byte| !byte);
-        Self {
-            secret: KeySecret::derive(&seed),
-            sends_mail: AtomicBool::new(false),
-        }
-    }
-
-    /// Whether a buyer can confirm an email address.
-    pub fn sends_mail(&self) -> bool {
-        self.sends_mail.load(Ordering::Relaxed)
-    }
-
-    pub fn enable_mail(&self) {
-        self.sends_mail.store(true, Ordering::Relaxed);
-    }
-
-    /// A keyed hash that is the same on all gateways, and differs between events. Each kind of value has its own `kind`.
-    pub fn hash(&self, event_id: EventId, kind: u8, value: &[u8]) -> u128 {
-        self.secret.bind(event_id.0, &[&[kind], value].concat()).0
-    }
-}
 
 /// The origin for a request's first attempt. `None` sends the released command, which counts against no address.
 pub(crate) fn first_origin(context: CallContext<'_>, event_id: EventId) -> Option<Origin> {

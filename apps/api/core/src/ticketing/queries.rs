@@ -19,7 +19,8 @@ use serde::Deserialize;
 use uuid::Uuid;
 
 use super::signing::sign_all;
-use super::{event_details, views, waiting_room};
+use super::waiting_room::queries::has_room;
+use super::{event_details, views};
 use crate::calls::context::{ContextExt, check_visible, supports_schedules};
 use crate::grid::{no_event, scatter};
 use crate::protocol::view::{
@@ -149,8 +150,7 @@ pub(super) async fn show(
         return Err(Failure::unexpected("expected an event"));
     };
     let mut view = views::event(event.ok_or_else(no_event)?);
-    view.waiting_room =
-        Some(waiting_room::has_room(context.shared, event_id, read_position.position).await?);
+    view.waiting_room = Some(has_room(context.shared, event_id, read_position.position).await?);
     let read = (
         Read::AtLeast(read_position.position),
         context.grid().deadline(),

@@ -7,13 +7,19 @@ use serde_json::{Value, json};
 
 use crate::protocol::codes;
 
+/// An unknown label is the caller's text, of any length.
+const QUOTED_LABEL_BYTES_MAX: usize = 200;
+
 pub(crate) fn box_office_rejection(rejection: box_office::Rejection) -> Failure {
     use box_office::Rejection;
 
     let text = rejection.to_string();
     let (code, detail) = match rejection {
         Rejection::EventNotFound | Rejection::SectionNotFound => (ErrorCode::NotFound, None),
-        Rejection::SeatNotFound { seats } => {
+        Rejection::SeatNotFound { mut seats } => {
+            for label in &mut seats {
+                label.truncate(label.floor_char_boundary(QUOTED_LABEL_BYTES_MAX));
+            }
             (ErrorCode::NotFound, Some(Detail::List("seats", seats)))
         }
         Rejection::IdInUse => (ErrorCode::IdempotencyConflict, None),

@@ -1,12 +1,15 @@
 //! One person with many guest logins: the limits of an address and a mailbox, places by credential, and the CAPTCHA.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use app_api::GatewayExt as _;
+use axum::extract::State;
 use axum::http::StatusCode;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
+use tokio::sync::Mutex;
 
 use super::public::{CAFE_IP, EXEMPT_IP, HOME_IP, Visitor, code, public_grid};
 use crate::accounts::mock_services::{MockServices, code_in, poll_until};
@@ -233,9 +236,9 @@ async fn the_marker_names_the_first_reason_why_the_queue_stands_still() {
     grid.stop().await;
 }
 
-/// Accepts responses that begin with `human`, and fails on `outage`.
+/// Accepts each response that begins with `human` once, and fails on `outage`.
 async fn start_siteverify() -> String {
-    let verify = async |body: String| {
+    let verify = async |State(used): State<Arc<Mutex<BTreeSet<String>>>>, body: String| {
         let form: BTreeMap<_, _> = form_urlencoded::parse(body.as_bytes())
             .into_owned()
             .collect();
@@ -244,10 +247,9 @@ async fn start_siteverify() -> String {
             "outage" => StatusCode::BAD_GATEWAY,
             _ => StatusCode::OK,
         };
-        (
-            status,
-            json!({"success": form["response"].starts_with("human")}).to_string(),
-        )
+        let is_new = used.lock().await.insert(form["response"].clone());
+        let success = is_new && form["response"].starts_with("human");
+        (status, json!({"success": success}).to_string())
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let url = format!(
@@ -255,6 +257,7 @@ async fn start_siteverify() -> String {
         listener.local_addr().expect("bound")
     );
     let router = axum::Router::new().route("/siteverify", axum::routing::post(verify));
+    let router = router.with_state(Arc::default());
     tokio::spawn(axum::serve(listener, router).into_future());
     url
 }
@@ -263,8 +266,8 @@ async fn start_siteverify() -> String {
 async fn a_new_guest_needs_the_captcha_and_an_outage_follows_the_setting() {
     let secret = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&secret, "s&cret\n").expect("written");
-    let (verify_url, long_response) = (start_siteverify().await, "human".repeat(1_000));
     for (when_down, in_outage) in [("admit", ""), ("refuse", "unavailable")] {
+        let verify_url = start_siteverify().await;
         let grid = public_grid(|settings| settings.quotas.command_bytes.address = 1).await;
         let settings = json!({"provider": "turnstile", "site_key": "public", "secret_file": secret.path(), "verify_url": verify_url, "when_down": when_down});
         let gateway = grid.gateway.as_ref().expect("it runs");
@@ -273,11 +276,13 @@ async fn a_new_guest_needs_the_captcha_and_an_outage_follows_the_setting() {
         let place = create_event(&grid, json!({}), later_room()).await + "/place";
         let visitor = Visitor::anonymous(&grid, CAFE_IP);
         for path in [place.as_str(), "/v1/guests"] {
+            let long_response = "human".repeat(1_000) + path;
             let without = visitor.post(path, &json!({})).await;
             assert_eq!(without["data"]["site_key"], "public", "{without}");
             for (response, expected) in [
                 ("robot", "captcha_required"),
                 (long_response.as_str(), ""),
+                (long_response.as_str(), "captcha_required"),
                 ("outage", in_outage),
             ] {
                 let reply = visitor.post(path, &json!({"captcha": response})).await;
@@ -288,6 +293,18 @@ async fn a_new_guest_needs_the_captcha_and_an_outage_follows_the_setting() {
                 ""
             );
         }
+        let take = async |key: &str| {
+            let request = grid.http.post(grid.url(&place));
+            let request = request.header("x-forwarded-for", CAFE_IP);
+            let request = request.header("idempotency-key", key.repeat(32));
+            let response = request.json(&json!({"captcha": "human"})).send().await;
+            let reply: Value = response.expect("a response").json().await.expect("JSON");
+            (code(&reply).to_owned(), reply["place"]["number"].clone())
+        };
+        let first = take("a").await;
+        assert!(first.1.is_u64(), "{first:?}");
+        assert_eq!(take("a").await, first, "a retry");
+        assert_eq!(take("b").await.0, "captcha_required", "another guest");
         grid.stop().await;
     }
 }

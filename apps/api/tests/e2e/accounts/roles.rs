@@ -285,7 +285,7 @@ impl EntityIds<'_> {
             "refund_order" => {
                 json!({"order_id": self.order, "money": {"amount": "1.00", "currency": "EUR"}})
             }
-            "set_time_zone" | "cancel_event" | "event_orders" => json!({}),
+            "set_time_zone" | "cancel_event" | "delete_event" | "event_orders" => json!({}),
             "create_waiting_room" | "rate_waiting_room" => json!({"rate_per_minute": 60}),
             "open_waiting_room" | "pause_waiting_room" | "resume_waiting_room" => json!({}),
             "start_auction" | "close_auction" | "cancel_auction" => {
@@ -479,7 +479,9 @@ async fn a_permission_documented_as_own_excludes_other_users_with_the_role() {
                     2 => assert_eq!(denial, "forbidden", "{what}"),
                     _ => {
                         let is_allowed = ["", "not_found"].contains(&denial)
-                            || (name == "open_waiting_room" && denial == "waiting_room_state");
+                            || (name == "open_waiting_room" && denial == "waiting_room_state")
+                            // The fixture has sold a seat.
+                            || (name == "delete_event" && denial == "bad_request");
                         assert!(is_allowed, "{what}: {denial}");
                     }
                 };

@@ -203,7 +203,11 @@ async fn an_anonymous_caller_gets_the_login_options() {
         .await;
     let (status, login) = grid.get("/v1/login").await;
     assert_eq!(status, StatusCode::OK);
-    assert_eq!(login, json!({"mode": "token", "guests_may_watch": false}));
+    let level = <app_rules::Unit as grid_core::Space>::RULES;
+    assert_eq!(
+        login,
+        json!({"mode": "token", "guests_may_watch": false, "feature_level": level})
+    );
     grid.stop().await;
 
     let grid = provider

@@ -340,6 +340,12 @@ impl ApiTester<'_> {
         let records = "/admin/v1/partitions/{partition}/records";
         self.get(records, &["0"]).await;
         self.get("/admin/v1/errands", &[]).await;
+        let by_node = TestRequest {
+            query: "?all=true",
+            ..anonymous()
+        };
+        self.request(Method::GET, "/admin/v1/errands", &[], by_node, 200)
+            .await;
         self.get("/admin/v1/partitions/{partition}/reconciliation", &["0"])
             .await;
         self.post(
@@ -666,6 +672,13 @@ impl ApiTester<'_> {
             .await;
         for route in ["/admin/v1/rules/follow-newest", "/admin/v1/clock/confirm"] {
             self.post(route, &[], manager()).await;
+        }
+        for route in ["/admin/v1/revocations", "/admin/v1/safeguards"] {
+            self.request(Method::GET, route, &[], manager(), 200).await;
+        }
+        for step in ["pause", "resume"] {
+            self.post("/admin/v1/retirement/{step}", &[step], manager())
+                .await;
         }
     }
 }

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::api_tester::{ApiTester, TestRequest, anonymous, by, with};
 use super::both::call_on_both_transports;
 use super::socket::SchemaChecker;
-use crate::accounts::mock_services::{MockServices, user_id};
+use crate::accounts::mock_services::{Auth, MockServices, user_id};
 use crate::harness::{Grid, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
 
@@ -213,7 +213,13 @@ async fn an_event_is_run_as_described() {
     };
     scenario.set_up_event(clerk).await;
     scenario.remove_a_buyer(clerk).await;
+    let address = json!({"mail": "ann@example.com"});
+    services
+        .call_ok(Auth::UserId(person(BUYER)), "set_person", address)
+        .await;
     scenario.selling().await;
+    scenario.event = grid.event(60).await;
+    scenario.request(HOST, "delete_event", json!({})).await;
     let missed: Vec<_> = messages()
         .filter(|name| !scenario.checker.seen.contains(*name))
         .collect();

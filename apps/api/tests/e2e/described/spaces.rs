@@ -10,7 +10,7 @@ use crate::harness::{Grid, person};
 use crate::spaces::change;
 
 /// Each call, in an order in which all succeed. A `version` stands for that of the last take.
-fn steps() -> [(&'static str, Value); 12] {
+fn steps() -> [(&'static str, Value); 14] {
     let take = || ("space_take", json!({"key": "a", "lease_ms": 600_000}));
     let operations = json!([{"op": "check", "key": "b", "if_version": 0}, {"op": "write", "key": "b", "value": null}]);
     [
@@ -26,6 +26,8 @@ fn steps() -> [(&'static str, Value); 12] {
         take(),
         ("space_read", json!({"key": "a"})),
         ("space_query", json!({"prefix": "a"})),
+        ("space_count", json!({"prefix": "a"})),
+        ("space_touch", json!({"key": "a", "ttl_ms": 900_000})),
         (
             "space_renew",
             json!({"key": "a", "version": 0, "lease_ms": 600_000}),

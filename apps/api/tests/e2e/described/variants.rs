@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::api_tester::fill_path;
 use super::submitted;
+use crate::harness::PARTITIONS;
 use crate::harness::{Client, Grid, person, with_timeout};
 
 /// The commands that store nothing, and return a new secret each time.
@@ -304,6 +305,8 @@ impl<'a> RequestVariants<'a> {
                 "confirm_mail" => submitted::take().difference(&applied).count() == 1,
                 // A repeated lease is confirmed by one command, which changes nothing.
                 "space_take" | "space_renew" => submitted::take().difference(&applied).count() <= 1,
+                // Each attempt renews the record of the bidder's mailbox, and of their billing details.
+                "register_to_bid" => submitted::take().difference(&applied).count() <= 2,
                 // Each attempt records its author and its outcome. A slow record goes to several partitions under one key.
                 _ if self.call.destroys.is_some() => {
                     let commands = submitted::take();
@@ -311,7 +314,8 @@ impl<'a> RequestVariants<'a> {
                         .difference(&applied)
                         .map(|command| command.rsplit_once(' ').expect("a partition").0)
                         .collect();
-                    keys.len() == 2
+                    // An erasure also begins and ends in each partition.
+                    keys.len() == 2 + 2 * PARTITIONS as usize * usize::from(name == "forget_person")
                 }
                 _ => submitted::take().is_subset(&applied),
             };

@@ -236,15 +236,8 @@ async fn change(
 
 /// Takes a place, or finds the one that the caller already has.
 async fn join(context: CallContext<'_>, id: Uuid, (): ()) -> Result<QueueView, Failure> {
-    let (event_id, user) = (EventId(id), context.by.user());
-    let place = places::claim(context, event_id, Claim::Join).await?;
-    Ok(views::queue(
-        context.shared,
-        event_id,
-        Some(user),
-        &place,
-        None,
-    ))
+    let place = places::claim(context, EventId(id), Claim::Join).await?;
+    Ok(places::deliver(context, EventId(id), &place, None))
 }
 
 async fn leave(context: CallContext<'_>, id: Uuid, (): ()) -> Result<Empty, Failure> {

@@ -6,8 +6,10 @@ use app_rules::EventId;
 use app_rules::ticketing::box_office::LATECOMERS_MS;
 use app_rules::ticketing::show::Opening;
 use app_rules::ticketing::waiting_room::{Phase, Query, RoomView};
+use axum::http::Method;
 use gateway::Failure;
-use gateway::calls::{CallContext, Positioned};
+use gateway::calls::Permission::PublicByDefault;
+use gateway::calls::{Call, CallContext, Positioned};
 use gateway::convert::{now, time};
 use grid_core::Timestamp;
 use schemars::JsonSchema;
@@ -20,6 +22,13 @@ use crate::convert::time_from;
 use crate::protocol::forms::Time;
 use crate::protocol::view::EventView;
 use crate::ticketing::queries::show;
+
+pub fn calls() -> Vec<Call> {
+    let route = (Method::GET, "/v1/events/{id}/marker");
+    let about = "Get how far an event's queue has advanced, and why it stands still. It is the same for all callers.";
+    let call = Call::query("queue_marker", route, PublicByDefault, read);
+    vec![call.described_as(about).cached()]
+}
 
 /// Whether a queue moves, or the first reason why it does not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -51,7 +60,7 @@ enum QueueMotion {
 
 /// How far an event's queue has advanced.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(super) struct QueueMarker {
+struct QueueMarker {
     /// The event's name.
     name: String,
     venue: String,
@@ -89,7 +98,7 @@ pub(super) struct QueueMarker {
     seed: Option<String>,
 }
 
-pub(super) async fn read(
+async fn read(
     context: CallContext<'_>,
     id: Uuid,
     (): (),

@@ -23,7 +23,7 @@ mod credential;
 mod lobby;
 mod lookup;
 mod mailbox;
-mod marker;
+pub mod marker;
 mod notifier;
 mod pass;
 pub mod places;
@@ -31,7 +31,5 @@ pub mod queries;
 mod queues;
 mod views;
 
-pub(crate) use commands::check_pass;
 pub(crate) use lobby::Lobby;
 pub(crate) use notifier::send_positions;
-pub(crate) use queries::has_room;

@@ -5,8 +5,11 @@ use app_rules::ticketing::waiting_room::{
     self, Answer, EntryStatus, PlaceView, Query, Reply, RoomView,
 };
 use app_rules::{Command, EventId, LEVEL_FAIR_ON_SALE};
+use axum::http::Method;
 use gateway::Failure;
-use gateway::calls::CallContext;
+use gateway::calls::Permission::Public;
+use gateway::calls::{Call, CallContext};
+use gateway::quotas::Quota;
 use grid::Read;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,6 +25,13 @@ use crate::state::CoreExt;
 use crate::ticketing::origins::{
     SecondAttempt, buyer_command, confirmation_needed, first_origin, needs_confirmation,
 };
+
+pub fn calls() -> Vec<Call> {
+    // A `POST` keeps the credential out of URLs and logs.
+    let route = (Method::POST, "/v1/events/{id}/place/find");
+    let call = Call::command("find_place", route, Public, find);
+    vec![call.body_limit(1 << 10).quota(Quota::Commands)]
+}
 
 /// A place in a waiting room, with its credential.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -135,6 +145,20 @@ pub async fn take(
     Ok(found(context, event_id, (&place, None), true))
 }
 
+/// Returns the caller's own place. With its pass, the caller also gets priority under overload.
+pub(super) fn deliver(
+    context: CallContext<'_>,
+    event_id: EventId,
+    place: &PlaceView,
+    room: Option<&RoomView>,
+) -> QueueView {
+    let (shared, user) = (context.shared, context.by.user());
+    if let EntryStatus::Admitted { expires_at } = place.standing {
+        shared.prioritise(user, event_id.0, expires_at);
+    }
+    views::queue(&shared.core().signer, event_id, Some(user), place, room)
+}
+
 fn found(
     context: CallContext<'_>,
     event_id: EventId,
@@ -142,9 +166,11 @@ fn found(
     own: bool,
 ) -> FoundPlace {
     let signer = &context.shared.core().signer;
-    let holder = own.then(|| context.by.user());
     FoundPlace {
-        place: views::queue(context.shared, event_id, holder, place, room),
+        place: match own {
+            true => deliver(context, event_id, place, room),
+            false => views::queue(signer, event_id, None, place, room),
+        },
         own,
         credential: credential::issue(signer, event_id, (place.number, place.pseudonym)),
     }
@@ -152,12 +178,12 @@ fn found(
 
 /// Get the caller's place in a waiting room, or the place of a credential if that is the better one. It needs no login.
 #[derive(Debug, Deserialize, JsonSchema)]
-pub(super) struct FindPlace {
+struct FindPlace {
     /// From `take_place`.
     credential: Option<String>,
 }
 
-pub(super) async fn find(
+async fn find(
     context: CallContext<'_>,
     id: Uuid,
     FindPlace { credential }: FindPlace,

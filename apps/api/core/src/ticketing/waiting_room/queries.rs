@@ -6,17 +6,16 @@ use app_rules::ids::Actor;
 use app_rules::ticketing::waiting_room::{Answer, Query};
 use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery, UserId};
 use axum::http::Method;
-use gateway::calls::Permission::{Public, PublicByDefault};
+use gateway::calls::Permission::PublicByDefault;
 use gateway::calls::{Call, CallContext, Cost, Positioned};
 use gateway::protocol::page::{Page, Paging};
-use gateway::quotas::Quota;
 use gateway::{Failure, Shared};
 use grid::Read;
 use grid_core::Cursor;
 use uuid::Uuid;
 
 use super::lookup::{marker_of, no_room, query_room, with_forecast};
-use super::{marker, places, views};
+use super::{places, views};
 use crate::calls::context::{ContextExt, check_visible};
 use crate::grid::{AppGrid, Visibility};
 use crate::protocol::waiting::{OrderView, QueueView, RoomStateView};
@@ -45,13 +44,6 @@ pub fn calls() -> Vec<Call> {
         )
         .described_as("List the early entries by number, to verify the lottery's order.")
         .rate_cost(Cost::Entries),
-        Call::query("queue_marker", get("/v1/events/{id}/marker"), PublicByDefault, marker::read)
-            .described_as("Get how far an event's queue has advanced, and why it stands still. It is the same for all callers.")
-            .cached(),
-        // A `POST` keeps the credential out of URLs and logs.
-        Call::command("find_place", (Method::POST, "/v1/events/{id}/place/find"), Public, places::find)
-            .body_limit(1 << 10)
-            .quota(Quota::Commands),
     ]
 }
 
@@ -70,7 +62,7 @@ async fn place(
     let (room, mut places) = places.ok_or_else(no_room)?;
     let place = places.pop().flatten();
     let place = place.ok_or_else(|| Failure::not_found("you are not in this waiting room"))?;
-    let view = views::queue(context.shared, event_id, Some(user), &place, Some(&room));
+    let view = places::deliver(context, event_id, &place, Some(&room));
     Ok(Positioned(view, read_position))
 }
 

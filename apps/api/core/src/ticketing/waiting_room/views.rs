@@ -2,13 +2,11 @@
 
 use app_rules::ticketing::waiting_room::{EntryStatus, OrderRow, Phase, PlaceView, RoomView};
 use app_rules::{EventId, UserId};
-use gateway::Shared;
 use gateway::convert::time;
 use tickets::TicketSigner;
 
 use super::pass;
 use crate::protocol::waiting::{OrderView, PassView, Position, QueueView, RoomStateView};
-use crate::state::CoreExt;
 
 pub(super) fn position(ahead: Option<u32>, room: Option<&RoomView>) -> Position {
     Position {
@@ -58,17 +56,14 @@ pub(super) fn pass_of(
     }
 }
 
-/// A place as its holder gets it. With the pass, the holder also gets priority under overload.
+/// Only the `holder` of a place gets its pass.
 pub(super) fn queue(
-    shared: &Shared,
+    signer: &TicketSigner,
     event_id: EventId,
     holder: Option<UserId>,
     place: &PlaceView,
     room: Option<&RoomView>,
 ) -> QueueView {
-    if let (Some(user), EntryStatus::Admitted { expires_at }) = (holder, place.standing) {
-        shared.prioritise(user, event_id.0, expires_at);
-    }
     QueueView {
         event_id: event_id.0,
         number: place.number,
@@ -76,7 +71,7 @@ pub(super) fn queue(
         state: state_of(place, room),
         rank: place.rank,
         position: position(place.ahead, room),
-        pass: holder.and_then(|user| pass_of(&shared.core().signer, event_id, user, place)),
+        pass: holder.and_then(|user| pass_of(signer, event_id, user, place)),
     }
 }
 
