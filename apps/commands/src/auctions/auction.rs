@@ -126,7 +126,8 @@ pub(crate) async fn run(context: &Context, command: AuctionCommand) -> anyhow::R
 }
 
 async fn create(context: &Context, args: CreateArgs) -> anyhow::Result<()> {
-    let start = args.start.unwrap_or_else(Timestamp::now);
+    cli_platform::common::grid_time::learn(context).await;
+    let start = args.start.unwrap_or_else(grid::time::now_utc);
     let end = start
         .checked_add(args.duration)
         .map_err(|error| Failure::Usage(format!("--duration: {error}")))?;
@@ -180,7 +181,7 @@ async fn list(context: &Context, filters: &[(&str, Option<String>)]) -> anyhow::
         let mut rows = table([
             "auction", "title", "category", "status", "price", "bids", "ends",
         ]);
-        let now = Timestamp::now();
+        let now = grid::time::now_utc();
         for auction in &auctions {
             let price = auction
                 .current_price

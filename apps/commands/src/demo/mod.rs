@@ -6,10 +6,14 @@ mod shows;
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use app_rules::{LEVEL_DOMAINS, LEVEL_FAIR_ON_SALE, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
+use app_rules::{
+    LEVEL_DOMAINS, LEVEL_FAIR_ON_SALE, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_PERSONS, LEVEL_SALEROOM,
+    LEVEL_TICKET_DELIVERY,
+};
 use cli_platform::commands::cluster::members;
 use cli_shared::api::Api;
 use cli_shared::data_dir::DataDir;
+use jiff::tz::TimeZone;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -103,7 +107,7 @@ async fn create_events(
     is_showcase: bool,
     level: u16,
 ) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
-    let now = jiff::Zoned::now();
+    let now = grid::time::now_utc().to_zoned(venue_zone());
     let mut venue: Value = serde_json::from_str(sample::ARENA)?;
     let mut concert = programme::concert(&now)?;
     if is_showcase {
@@ -114,6 +118,7 @@ async fn create_events(
     venue["on_sale_at"] = json!(now.timestamp());
     let (days, time) = programme::CONCERT;
     venue["starts_at"] = json!(programme::local_time(&now, days, time)?);
+    venue["time_zone"] = json!(now.time_zone().iana_name());
     fit_to_level(&mut venue, level);
     let event: CreatedEvent = api
         .post("/v1/events", &venue, None)
@@ -132,10 +137,28 @@ async fn create_events(
     Ok((event, shows.ok().flatten().unwrap_or_default()))
 }
 
-/// Removes the setting that a grid does not know until its upgrade is finished.
+/// Removes the settings that a grid does not know until its upgrade is finished.
 fn fit_to_level(event: &mut Value, level: u16) {
-    if let Some(fields) = event.as_object_mut().filter(|_| level < LEVEL_FAIR_ON_SALE) {
-        fields.remove("guests_per_address");
+    for (field, since) in [
+        ("guests_per_address", LEVEL_FAIR_ON_SALE),
+        ("pay_minutes", LEVEL_PERSONS),
+        ("time_zone", LEVEL_TICKET_DELIVERY),
+    ] {
+        if let Some(fields) = event.as_object_mut().filter(|_| level < since) {
+            fields.remove(field);
+        }
+    }
+}
+
+/// The zone of the demo's venues: this machine's, unless that is a server's UTC, in which no concert is announced.
+fn venue_zone() -> TimeZone {
+    let own = TimeZone::system();
+    match own
+        .iana_name()
+        .is_some_and(|name| name.contains('/') && !name.starts_with("Etc/"))
+    {
+        true => own,
+        false => TimeZone::get("Europe/Amsterdam").unwrap_or(own),
     }
 }
 
@@ -159,7 +182,7 @@ pub(crate) async fn create_auction(
     (minutes, title, category, price): &(i64, &str, &str, &str),
     is_showcase: bool,
 ) -> anyhow::Result<String> {
-    let now = jiff::Timestamp::now();
+    let now = grid::time::now_utc();
     let steps = BID_STEPS.map(|(from, increment)| json!({"from": from, "increment": increment}));
     let mut body = json!({
         "item": {"name": title, "category": category},

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use app_rules::auctions::saleroom::NewLot;
 use cli_shared::api::Api;
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 use serde_json::{Value, json};
 use sheets::catalogue::sale::moment;
 use uuid::Uuid;
@@ -62,7 +62,7 @@ impl Sale {
     pub(crate) async fn of_auction_house(api: &Api) -> anyhow::Result<Self> {
         let terms = json!({
             "description": "Pictures, furniture, jewels and wine from private collections. Every lot is made up.",
-            "first_end": moment(Timestamp::now() + FIRST_END), "pace_s": 30, "extension_s": 60,
+            "first_end": moment(grid::time::now_utc() + FIRST_END), "pace_s": 30, "extension_s": 60,
             "premium": [{"from": euros("0"), "percent": "25"}, {"from": euros("5000"), "percent": "20"}],
             "commission": "12", "tax": "19", "deposit": euros("100"), "limit": euros("20000"),
         });
@@ -73,7 +73,7 @@ impl Sale {
     pub(crate) async fn for_charity(api: &Api, has_promoter: bool) -> anyhow::Result<Self> {
         let mut terms = json!({
             "description": "Bid what it is worth to you, also below the highest bid. Every lot is made up.",
-            "first_end": moment(Timestamp::now() + CHARITY_END), "pace_s": 60, "tax_rule": "included",
+            "first_end": moment(grid::time::now_utc() + CHARITY_END), "pace_s": 60, "tax_rule": "included",
         });
         if has_promoter {
             terms["promoter"] =
@@ -87,7 +87,7 @@ impl Sale {
     pub(crate) async fn live(api: &Api) -> anyhow::Result<Self> {
         let terms = json!({
             "description": "An auctioneer sells these lots in the room, and you can bid online. Every lot is made up.",
-            "first_end": moment(Timestamp::now() + LIVE_PACE), "pace_s": LIVE_PACE.as_secs(), "grace_ms": LIVE_GRACE_MS,
+            "first_end": moment(grid::time::now_utc() + LIVE_PACE), "pace_s": LIVE_PACE.as_secs(), "grace_ms": LIVE_GRACE_MS,
             "premium": [{"from": euros("0"), "percent": "25"}], "commission": "12", "tax": "19",
         });
         Self::create(api, "Live evening sale", terms, sample::live()).await

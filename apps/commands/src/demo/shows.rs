@@ -36,6 +36,7 @@ pub(crate) async fn create(
 ) -> anyhow::Result<Vec<Show>> {
     let concert = (concert, Some(concert_id));
     let others = programme::other_shows(now)?.into_iter().map(|mut show| {
+        show.event["time_zone"] = json!(now.time_zone().iana_name());
         super::fit_to_level(&mut show.event, level);
         (show, None)
     });

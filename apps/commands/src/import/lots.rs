@@ -134,7 +134,8 @@ struct LotImport<'a> {
 }
 
 pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::Result<()> {
-    let now = Timestamp::now();
+    cli_platform::common::grid_time::learn(context).await;
+    let now = grid::time::now_utc();
     let bytes = file::read(&args.file)?;
     let is_sale = args.sale.is_requested();
     let fields = if is_sale {

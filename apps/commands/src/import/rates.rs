@@ -9,9 +9,9 @@ use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::table;
+use jiff::SignedDuration;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp};
 use sheets::amount;
 
 use super::{TableArgs, invalid_file, unless_unreachable};
@@ -123,7 +123,7 @@ pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow:
 fn is_in_future(date: Date) -> bool {
     let begins = date.to_zoned(TimeZone::UTC).map(|day| day.timestamp());
     let ahead = SignedDuration::from_millis(AHEAD_MS_MAX.cast_signed());
-    begins.is_ok_and(|begins| begins.duration_since(Timestamp::now()) > ahead)
+    begins.is_ok_and(|begins| begins.duration_since(grid::time::now_utc()) > ahead)
 }
 
 /// Rejects likely mistakes: a future date, or a large change of a rate. `--yes` skips this check.

@@ -107,7 +107,7 @@ impl VenueArgs {
             &source,
             columns,
             (&import_options, &overrides),
-            Timestamp::now(),
+            grid::time::now_utc(),
         );
         Ok(read.map_err(invalid_file)?)
     }
@@ -129,6 +129,7 @@ fn categories(plan: &Plan) -> String {
 }
 
 pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow::Result<()> {
+    cli_platform::common::grid_time::learn(context).await;
     let (plan, terms) = args.read()?;
     if args.dry_run {
         context.output.print(&categories(&plan))?;

@@ -36,6 +36,7 @@ const EVENT_FIELDS: &[&str] = &[
     "codes",
     "guests_per_address",
     "confirmed_buyers",
+    "pay_minutes",
     "billing",
 ];
 

@@ -89,6 +89,7 @@ fn with_hall(mut event: Value, mut hall: Value) -> Value {
     event["about"]["landmarks"] = hall["landmarks"].take();
     event["currency"] = json!("EUR");
     event["max_seats_per_buyer"] = json!(8);
+    event["pay_minutes"] = json!(5);
     event["guests_per_address"] = json!(4);
     let issuer =
         json!({"name": "Harbour Town Stages", "address": THEATRE_ADDRESS, "tax_id": "XX000000000"});

@@ -145,7 +145,7 @@ impl Access<'_> {
             .filter(|key| key.len() <= KEY_BYTES_MAX)?;
         let entry = (attempt.path.clone(), key);
         if is_cached && let Some(expires_at) = self.cache.lock().await.get(&entry) {
-            return (Timestamp::now() < *expires_at).then_some(());
+            return (grid::time::now_utc() < *expires_at).then_some(());
         }
         let checks = match purpose {
             Purpose::Publish => &self.publisher_checks,

@@ -60,7 +60,8 @@ impl Configuration {
                 // The first segment of an RTMP stream is dated up to 2 s late, because MediaMTX first buffers it to find its
                 // tracks. Short segments confine that error, and get their hashes sooner.
                 "recordSegmentDuration": "15s",
-                "recordDeleteAfter": format!("{}h", settings.retention_days * 24),
+                // MediaMTX would delete by this machine's clock.
+                "recordDeleteAfter": "0s",
                 // A read-only file is finished.
                 "runOnRecordSegmentComplete": "chmod a-w $MTX_SEGMENT_PATH",
             },

@@ -148,7 +148,8 @@ impl MediaServer {
         let jobs = Jobs::default();
         let [server, control_api, disk, hashes] =
             ["MediaMTX", "control API", "disk", "hashes"].map(|part| jobs.register_for(&JOB, part));
-        let ended_sales = jobs.register_for(&JOB, "ended sales");
+        let [ended_sales, retention] =
+            ["ended sales", "retention"].map(|part| jobs.register_for(&JOB, part));
         let is_recording = self.check_space(true).is_ok();
         configuration.write(is_recording)?;
         tokio::select! {
@@ -158,6 +159,7 @@ impl MediaServer {
             never = process::keep_running(self, &configuration.file, &server) => Ok(never),
             never = self.guard_disk(&configuration, is_recording, &disk) => Ok(never),
             never = Recordings::new(&self.folder).keep_logging(&api, &hashes) => Ok(never),
+            never = recordings::keep_expiring(&self.folder, self.settings.retention_days, &api, &retention) => Ok(never),
             never = keep_writing(&jobs, &self.data_dir) => Ok(never),
         }
     }

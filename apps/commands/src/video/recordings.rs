@@ -1,4 +1,4 @@
-//! Writes the hash of each finished recording to the audit trail.
+//! Writes the hash of each finished recording to the audit trail, and deletes expired recordings.
 //!
 //! A segment `SECONDS-MICROSECONDS.mp4` is finished when it is read-only, and logged when a `.sha256` file lies beside it. So
 //! the work survives restarts and outages of the grid.
@@ -28,6 +28,8 @@ const SEGMENT_BYTES_MIN: u64 = 2_048;
 const EMPTY_AGE_MAX: Duration = Duration::from_secs(5);
 /// The pause after a failure, in multiples of [`CHECK_PAUSE`].
 const FAILURE_PAUSES: u32 = 10;
+const EXPIRY_PAUSE: Duration = Duration::from_secs(600);
+const DAY_S: i64 = 86_400;
 
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     fs::read_dir(folder)
@@ -82,6 +84,41 @@ pub(super) fn finish_abandoned(folder: &Path) {
         if let Err(error) = finished {
             tracing::warn!(file = %file.display(), %error, "a recording cannot be made read-only, so it gets no hash");
         }
+    }
+}
+
+/// Deletes the segments that began before `before_s`, and tries all of them despite an error.
+fn delete_before(folder: &Path, before_s: i64) -> io::Result<()> {
+    let files = ring_folders(folder).flat_map(|ring| entries(&ring));
+    let expired =
+        files.filter(|file| start_of(file).is_some_and(|start| start.as_second() < before_s));
+    expired.map(fs::remove_file).fold(Ok(()), Result::and)
+}
+
+/// Zero days keep all recordings.
+pub(super) async fn keep_expiring(
+    folder: &Path,
+    retention_days: u32,
+    api: &Api,
+    job: &Job,
+) -> Infallible {
+    loop {
+        // The grid may start later than this process.
+        tokio::time::sleep(
+            job.retry_pause(EXPIRY_PAUSE)
+                .unwrap_or(CHECK_PAUSE * FAILURE_PAUSES),
+        )
+        .await;
+        if retention_days == 0 {
+            job.idle();
+        } else if cli_platform::common::grid_time::learn_from(api).await {
+            let before_s = grid::time::now_utc().as_second() - i64::from(retention_days) * DAY_S;
+            job.report(delete_before(folder, before_s));
+        } else {
+            job.failed("no gateway tells the grid's time, so no recording expires: start or upgrade the grid");
+            continue;
+        }
+        tokio::time::sleep(EXPIRY_PAUSE).await;
     }
 }
 
@@ -193,5 +230,23 @@ impl<'a> Recordings<'a> {
             job.report(outcome);
             tokio::time::sleep(pause).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_segments_from_before_the_cutoff_are_deleted() {
+        let folder = tempfile::tempdir().unwrap();
+        let ring = folder
+            .path()
+            .join(format!("{}_1", uuid::Uuid::from_u128(7)));
+        fs::create_dir(&ring).unwrap();
+        let files = ["99-000001.mp4", "100-000000.mp4", "notes.txt"].map(|name| ring.join(name));
+        files.iter().for_each(|file| fs::write(file, "").unwrap());
+        delete_before(folder.path(), 100).unwrap();
+        assert_eq!(files.map(|file| file.exists()), [false, true, true]);
     }
 }

@@ -56,7 +56,7 @@ impl Plan<'_> {
 
     /// Returns the failure that a step of the import would meet.
     pub(super) async fn check(&self, edits: Vec<LotEdit>) -> anyhow::Result<CheckedLots> {
-        let now = moment(jiff::Timestamp::now());
+        let now = moment(grid::time::now_utc());
         if let Some((sale, terms)) = self.changed_terms() {
             let both = (&sale.head.terms, terms);
             DryRunUnit::change_terms(both, sale.is_draft(), self.has_lot_edits)

@@ -122,7 +122,7 @@ impl TermsArgs {
             };
         let opens_at = schedule
             .map(|schedule| schedule.start)
-            .filter(|start| *start > jiff::Timestamp::now());
+            .filter(|start| *start > grid::time::now_utc());
         let holder = self.bank_account.as_ref().and(self.issuer.as_ref());
         let mut terms = json!({
             "title": title, "currency": currency.code(), "place": self.place,
