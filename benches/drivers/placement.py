@@ -6,7 +6,6 @@ import argparse
 import http.client
 import json
 import os
-import subprocess
 import tempfile
 import time
 import uuid
@@ -19,7 +18,7 @@ from urllib.parse import urlsplit
 
 from far_node import Relays, grid_with_far_node
 from gateways import VENUE, Gateways
-from runs import ended
+from grid_up import grid_up
 from tables import Figures, figures_text
 
 GRID = os.environ["GRID"]
@@ -53,13 +52,9 @@ def compare(title: str, sides: Sides, pairs: int) -> None:
 def started(program: str, *options: str) -> Iterator[tuple[Gateways, Path, Any]]:
     """A grid without a database, with its directory and its ready line."""
     with tempfile.TemporaryDirectory() as directory:
-        command = [program, "--json", f"--data-dir={directory}"]
-        up = subprocess.Popen(
-            [*command, "up", "--port=0", "--no-database", *options], stdout=subprocess.PIPE, text=True
-        )
-        with ended(up):
-            assert up.stdout
-            yield Gateways(command), Path(directory), json.loads(up.stdout.readline())
+        data = Path(directory, "grid")
+        with grid_up(program, data, "--no-database", *options) as up:
+            yield Gateways(up.command), data, up.ready
 
 
 def await_placement(grid: Gateways, holds: Callable[[Any], bool] = lambda _: True) -> None:

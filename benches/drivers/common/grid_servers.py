@@ -12,8 +12,9 @@ from pathlib import Path
 from urllib.request import Request
 
 from gateways import Gateways
+from grid_up import grid_up
 from readiness import await_ready
-from runs import Run, Work, ended
+from runs import Run, Work
 
 NODES = 3
 START_TIMEOUT_S = 60
@@ -65,14 +66,7 @@ class Grid:
     def _ask(self, *words: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([*self.gateways.command, *words], check=False, capture_output=True, text=True)
 
-    def await_ready(self, up: subprocess.Popen[str], log: Path) -> None:
-        """Waits until every partition is led."""
-        deadline = time.monotonic() + START_TIMEOUT_S
-        while self._ask("status").returncode:
-            if up.poll() is not None or time.monotonic() > deadline:
-                raise SystemExit(f"the grid does not start:\n{log.read_text()}")
-            time.sleep(0.2)
-        # `grid status` succeeds as soon as one gateway answers.
+    def await_ready(self) -> None:
         for port in self._ports():
             await_ready(port)
         self._catch_up()
@@ -107,25 +101,12 @@ def running_grid(
     """Starts a grid on free ports, and ends it."""
     # Every build gets the same load generator, so that only the servers differ.
     grid = Grid(os.environ.get("GRID", program), directory / "grid", has_database)
-    words = ["up", "--nodes", str(nodes), "--port", "0"]
+    words = ["--nodes", str(nodes)]
     words += ["--partitions", str(partitions)] if partitions else []
     words += ["--config", str(config)] if config else []
     # The demonstration has a sandbox for them.
     words += ["--demo", "--demo-pictures=0"] if takes_payments else []
     words += [] if has_database else ["--no-database"]
-    # A measurement must not write to the user's database.
-    environment = {name: value for name, value in os.environ.items() if name != "DATABASE_URL"}
-    log = directory / "grid.log"
-    with log.open("w") as output:
-        up = subprocess.Popen(
-            [program, "--data-dir", str(directory / "grid"), *words],
-            stdout=output,
-            stderr=output,
-            env=environment,
-            # Ctrl-C is for this script, which then ends the grid in order.
-            process_group=0,
-            text=True,
-        )
-    with ended(up):
-        grid.await_ready(up, log)
+    with grid_up(program, directory / "grid", *words):
+        grid.await_ready()
         yield grid

@@ -83,6 +83,7 @@ class Relay:
         self._listener = socket.socket(proto=socket.IPPROTO_TCP)  # Only then does asyncio set TCP_NODELAY.
         self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)
         self._listener.bind((HOST, 0))
+        self._listener.listen()
         self.port: int = self._listener.getsockname()[1]
 
     async def run(self) -> None:

@@ -77,7 +77,7 @@ def run_crowd(
             meter = UsageMeter(grid)
             idle = meter.read()
             time.sleep(idle_s)
-            start, terms = meter.read(), grid.terms()
+            start, before = meter.read(), grid.leader_changes()
             stripe.outage = (time.time() + 2 * outage_s, time.time() + 3 * outage_s)
             say(f"    on sale at {grid.plain_url}/event/{steps.event_id()}")
             steps.go()
@@ -91,7 +91,7 @@ def run_crowd(
                     time.sleep(MAIL_QUIET_S / 4)
                 grid.await_sql()
                 end = meter.read()
-                run["elections"] = grid.terms() - terms
+                run.update({name: count - before[name] for name, count in grid.leader_changes().items()})
                 run["entries"] = grid.metrics(ENTRIES)[0] - entries
                 run["nodes_s"] = end.nodes_s - start.nodes_s
                 run["idle_s"] = (start.nodes_s - idle.nodes_s) / (start.at_s - idle.at_s) * (end.at_s - start.at_s)

@@ -8,14 +8,13 @@ import re
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
 from grid_servers import CATCH_UP_TIMEOUT_S, NODES, START_TIMEOUT_S, Grid
+from grid_up import grid_up
 from microservices.postgres import psql
-from runs import ended
 from scratch import scratch_directory
 
 POLL_INTERVAL_S = 0.2
@@ -78,8 +77,8 @@ class Deployment:
         text = "\n".join(map(fetch, self.grid.metrics_requests()))
         return [sum(map(float, re.findall(rf"^{name}\b.* (\S+)$", text, re.MULTILINE))) for name in names]
 
-    def terms(self) -> int:
-        """The sum of the partitions' Raft terms, which every election raises."""
+    def _terms(self) -> int:
+        """The sum of the partitions' Raft terms, which every change of leader raises."""
         text = "\n".join(map(fetch, self.grid.metrics_requests()))
         terms: dict[str, int] = {}
         for partition, term in re.findall(r'^grid_replica_term\b.*partition="(\w+)".* (\d+)', text, re.MULTILINE):
@@ -87,6 +86,11 @@ class Deployment:
         if not terms:
             raise SystemExit("the nodes export no grid_replica_term: elections cannot be counted")
         return sum(terms.values())
+
+    def leader_changes(self) -> dict[str, int]:
+        """The planned transfers so far, and the other elections, which follow a lost leader."""
+        transfers = int(self.metrics("grid_leaderships_handed_over_total")[0])
+        return {"elections": self._terms() - transfers, "transfers": transfers}
 
     def sql_totals(self) -> dict[str, float]:
         url = json.loads((self.data / "grid.json").read_text())["database_url"]
@@ -110,17 +114,6 @@ class Deployment:
         raise SystemExit(f"SQL has not caught up in {CATCH_UP_TIMEOUT_S} s: try a lower rate")
 
 
-def ready_document(up: subprocess.Popen[str], output: Path, log: Path) -> Any:
-    deadline = time.monotonic() + START_TIMEOUT_S
-    while up.poll() is None and time.monotonic() < deadline:
-        with suppress(json.JSONDecodeError):
-            document, _ = json.JSONDecoder().raw_decode(output.read_text())
-            if "tls_gateways" in document:
-                return document
-        time.sleep(POLL_INTERVAL_S)
-    raise SystemExit(f"the grid does not start:\n{output.read_text()}{log.read_text()}")
-
-
 @contextmanager
 def deployed(
     program: str,
@@ -135,19 +128,16 @@ def deployed(
     # Without a provider, buyers confirm their own holds: a cashier's token would bypass their quotas.
     buyers = "guests_may_buy" if services else "buyers_may_confirm"
     with scratch_directory() as directory:
-        data, output, log = directory / "grid", directory / "ready.json", directory / "grid.log"
-        command = [program, "--json", f"--data-dir={data}", "up", f"--nodes={nodes}", "--port=0", *options]
+        data, command = directory / "grid", [f"--nodes={nodes}", *options]
         command += [] if has_database else ["--no-database"]
         if is_secure:
             for line in CREATE_CERTIFICATES:
                 subprocess.run(line.split(), cwd=directory, check=True, capture_output=True)
             (directory / "spacegrid.toml").write_text(SETTINGS.format(directory=directory, buyers=buyers) + services)
             command += ["--tls", f"--config={directory}/spacegrid.toml"]
-        environment = os.environ | ({"TOKIO_WORKER_THREADS": str(workers)} if workers else {})
-        with output.open("w") as stdout, log.open("w") as stderr:
-            up = subprocess.Popen(command, stdout=stdout, stderr=stderr, env=environment, process_group=0, text=True)
-        with ended(up):
-            ready = ready_document(up, output, log)
+        variables = {"TOKIO_WORKER_THREADS": str(workers)} if workers else {}
+        with grid_up(program, data, *command, **variables) as up:
+            ready = up.ready
             if has_database and (ready["database"] or {}).get("state") not in ("starting", "running"):
                 raise SystemExit("the grid has started no PostgreSQL server: apt-get install postgresql")
             deployment = Deployment(program, data, ready["tls_gateways"], has_database)

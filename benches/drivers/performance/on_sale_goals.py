@@ -87,6 +87,7 @@ def crowd(part: Any) -> list[Row]:
         Row("seats sold", run["settled"]["seats_sold"], least=20_000),
         Row("buyers who lost their seats before they could pay", lost_seats(run), most=0),
         Row("elections", run["elections"], most=0),
+        Row("planned transfers of a leadership", run["transfers"]),
         Row("calls over the provider's limits", run["provider"].get("rate limited", 0)),
         repeats(run),
         *correctness(run),
@@ -185,6 +186,7 @@ def overload_route(run: Any) -> list[Row]:
         rows += [
             Row(f"cores used, {name} `Retry-After`", run[name]["cores"], most=0.55),
             Row(f"elections, {name}", run[name]["elections"], most=0),
+            Row(f"planned transfers of a leadership, {name}", run[name]["transfers"]),
             Row(f"failed probes, {name}", run[name]["failed_probes"], most=0),
             Row(f"slowest probe, {name}, s", run[name]["slowest_probe_s"], most=PROBE_TIMEOUT_S),
         ]

@@ -77,14 +77,14 @@ def surge(grid: Deployment, cores: float, arguments: str) -> dict[str, Any]:
     with stepwise(grid, "surge", *arguments.split()) as (steps, run):
         if grid.postmaster:
             grid.await_sql()
-        terms = grid.terms()
+        before = grid.leader_changes()
         steps.go()
         steps.wait("started")
         began, used = time.monotonic(), used_s(grid.nodes)
         with in_background(partial(cap, grid.nodes, cores), *probing):
             steps.wait("ended")
         run["cores"] = (used_s(grid.nodes) - used) / (time.monotonic() - began)
-        run["elections"] = grid.terms() - terms
+        run.update({name: count - before[name] for name, count in grid.leader_changes().items()})
     times = ", ".join(f"{name} {run[name]['p99_s']:.2f} s" for name in ("rejection", "confirmation", "afterwards"))
     say(f"    {run['succeeded_per_s']:,.0f} successes/s, {run['elections']} elections; at p99 {times}")
     return run | {"slowest_probe_s": max(probes)[0], "failed_probes": sum(not is_ok for _, is_ok in probes)}

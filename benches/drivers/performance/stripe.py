@@ -11,7 +11,7 @@ import re
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from http.client import HTTPException
@@ -30,6 +30,7 @@ SESSION_S_MIN = 1800
 WEBHOOK_SECRET = "whsec_benchmark"
 WEBHOOK_SENDERS = 16
 WEBHOOK_PAUSES_S = (0, 1, 4, 15)
+OUTAGE_POLL_S = 0.1
 PAGE = """<!doctype html><meta name="viewport" content="width=device-width"><title>Simulated payment</title>
 <form method="post"><button name="choice" value="pay">Pay</button></form>"""
 
@@ -64,7 +65,8 @@ class Stripe(ThreadingHTTPServer):
 
     request_queue_size = 1024
 
-    def __init__(self) -> None:
+    def __init__(self, now: Callable[[], float] = time.time) -> None:
+        self._now, self.latency_s = now, LATENCY_S
         self._senders, self._closed = ThreadPoolExecutor(WEBHOOK_SENDERS), threading.Event()
         super().__init__(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
@@ -104,7 +106,7 @@ webhook_secret_file = "{directory}/webhook.key"
             return f"Pages: {dict(pages)}; {self.counts['rate limited']} calls over the limits"
 
     def outage_left_s(self) -> float:
-        now, (start, end) = time.time(), self.outage
+        now, (start, end) = self._now(), self.outage
         return end - now if start <= now < end else 0
 
     def exceeded_limit(self, endpoint: str) -> str | None:
@@ -142,10 +144,12 @@ webhook_secret_file = "{directory}/webhook.key"
             session["status"] = "expired"
             self._notify("checkout.session.expired", session)
             return 200, session
+        if "/v1/payment_intents/ID" in endpoint and session:
+            return self._intent(session, endpoint.rpartition("/")[2])
         if endpoint == "POST /v1/refunds":
             refund = {
                 "id": f"re_{len(self._refunds)}",
-                "created": int(time.time()),
+                "created": int(self._now()),
                 "status": "succeeded",
                 "amount": int(fields["amount"]),
                 "payment_intent": fields["payment_intent"],
@@ -161,8 +165,14 @@ webhook_secret_file = "{directory}/webhook.key"
         self.counts["unknown"] += 1
         return error(404, f"Not simulated: {endpoint}")
 
+    def _intent(self, session: Any, action: str) -> Response:
+        """The grid asks only about a card that holds a deposit."""
+        if ended := {"capture": "succeeded", "cancel": "canceled"}.get(action):
+            session.setdefault("intent_status", ended)
+        return 200, {"id": session["payment_intent"], "status": session.get("intent_status", "requires_capture")}
+
     def _create_session(self, fields: Fields) -> Response:
-        now, name = time.time(), f"cs_{len(self._sessions)}"
+        now, name = self._now(), f"cs_{len(self._sessions)}"
         if float(fields.get("expires_at", "inf")) < now + SESSION_S_MIN:
             return error(400, "A session must last 30 minutes")
         self.pages_at.append(now)
@@ -217,9 +227,11 @@ webhook_secret_file = "{directory}/webhook.key"
 
     def _deliver(self, number: int, body: str) -> None:
         for turn, pause_s in enumerate(WEBHOOK_PAUSES_S, number):
-            if self._closed.wait(max(pause_s, self.outage_left_s())):
+            while self.outage_left_s() and not self._closed.wait(OUTAGE_POLL_S):
+                pass
+            if self._closed.wait(pause_s):
                 return
-            now = int(time.time())
+            now = int(self._now())
             signature = hmac.new(WEBHOOK_SECRET.encode(), f"{now}.{body}".encode(), "sha256").hexdigest()
             headers = {"Content-Type": "application/json", "Stripe-Signature": f"t={now},v1={signature}"}
             gateway = self.gateways[turn % len(self.gateways)]
@@ -251,8 +263,8 @@ class Handler(BaseHTTPRequestHandler):
         stripe, url = self.server, urlsplit(self.path)
         form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         fields = dict(parse_qsl(f"{url.query}&{form}"))
-        session_id = "".join(re.findall(r"cs_\d+", url.path))
-        endpoint = re.sub(r"cs_\d+", "ID", f"{self.command} {url.path}")
+        session_id = "".join(re.findall(r"cs_\d+", url.path.replace("/pi_", "/cs_")))
+        endpoint = re.sub(r"(cs|pi)_\d+", "ID", f"{self.command} {url.path}")
         with stripe.lock:
             if endpoint == "GET /book":
                 return 200, json.dumps(stripe.book()), {}
@@ -269,7 +281,7 @@ class Handler(BaseHTTPRequestHandler):
                 return (200, PAGE, {"Content-Type": "text/html"}) if session_id else (404, "", {})
             if reason := stripe.exceeded_limit(endpoint):
                 return 429, json.dumps(error(429, "Too many requests")[1]), {"Stripe-Rate-Limited-Reason": reason}
-        time.sleep(LATENCY_S)
+        time.sleep(stripe.latency_s)
         with stripe.lock:
             status, body = stripe.call(endpoint, session_id, fields, self.headers.get("Idempotency-Key"))
             return status, json.dumps(body), {}

@@ -37,6 +37,8 @@ class Failed(Exception):
 class Cluster:
     """One grid at a time: first the original, then each restored one."""
 
+    wait_s_max = WAIT_S_MAX
+
     def __init__(self, program: Path, directory: Path, partitions: int) -> None:
         self.program, self.directory, self.partitions = program, directory, partitions
         self.data = self.keys = directory / "original"
@@ -118,11 +120,11 @@ class Cluster:
                 raise Failed(f"node {node} exited by itself with code {process.returncode}")
 
     def wait(self, what: str, is_done: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + WAIT_S_MAX
+        deadline = time.monotonic() + self.wait_s_max
         while not is_done():
             self.check_running()
             if time.monotonic() > deadline:
-                raise Failed(f"waited {WAIT_S_MAX} s for {what}")
+                raise Failed(f"waited {self.wait_s_max} s for {what}")
             time.sleep(POLL_S)
 
     def catch_up(self) -> None:
@@ -148,7 +150,9 @@ class Cluster:
         return json.loads(body)["status"] if body else None
 
     def _get(self, node: int, path: str) -> bytes | None:
-        headers = {"Authorization": f"Bearer {(self.keys / 'admin.token').read_text()}"}
+        # In mode `token`, other routes would reject the admin token.
+        token = (self.keys / "admin.token").read_text()
+        headers = {"Authorization": f"Bearer {token}"} if path.startswith("/admin/") else {}
         connection = HTTPConnection("127.0.0.1", self.ports[node], timeout=10)
         with suppress(OSError, HTTPException), closing(connection):
             connection.request("GET", path, headers=headers)

@@ -46,7 +46,8 @@ def arguments() -> argparse.Namespace:
     ycsb.add_argument("--rounds", type=positive, default=3)
     ycsb.add_argument("--partitions", type=positive)
     pairs = parts.add_parser("pairs", help="this build against an older one and Redis")
-    pairs.set_defaults(compare=compare_builds, programs=["REDIS"], batches=[1])
+    pairs.set_defaults(compare=compare_builds, programs=["REDIS"])
+    pairs.add_argument("--batches", nargs="+", type=positive, default=[1], help="operations in a request")
     pairs.add_argument("old", type=executable, help="the older build's `grid`, with the same profile")
     pairs.add_argument("--workloads", nargs="+", type=str.upper, choices=list("ABC"), default=list("CA"))
     ways = ["leaders", "client", "spread", "one"]

@@ -1,6 +1,6 @@
 """PostgreSQL's growth while ten keys of a space without history are overwritten. Needs psql.
 
-    python3 benches/drivers/spaces/sql_growth.py target/release/grid
+    PYTHONPATH=benches/drivers/common python3 benches/drivers/spaces/sql_growth.py target/release/grid
 
 The log archive's shortest retention is an hour. Instead of waiting, the later rounds backdate the archived snapshots.
 """
@@ -9,8 +9,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
-import signal
 import subprocess
 import tempfile
 import time
@@ -21,6 +19,8 @@ from http import HTTPStatus
 from pathlib import Path
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, Request, build_opener
+
+from grid_up import grid_up
 
 KEYS = 10
 BATCH = 100
@@ -131,26 +131,18 @@ def main() -> None:
     parser.add_argument("grid", help="the binary")
     parser.add_argument("--writes", type=int, default=1_000_000)
     options = parser.parse_args()
-    # A measurement must not write to the user's database.
-    os.environ.pop("DATABASE_URL", None)
     with tempfile.TemporaryDirectory() as folder:
         # Under root, PostgreSQL runs as another user.
         Path(folder).chmod(0o755)
         config = Path(folder, "grid.toml")
         config.write_text("[pump]\narchive_keep_hours = 1\n")
-        grid = [options.grid, "--data-dir", f"{folder}/data"]
-        start = ["up", "--json", "--nodes=1", "--partitions=1", "--port=0", f"--config={config}"]
-        with subprocess.Popen([*grid, *start], stdout=subprocess.PIPE, text=True) as up:
-            try:
-                about = json.loads(up.stdout.readline() if up.stdout else "")
-                sessions = Sessions(about["gateways"][0], about["database"]["url"])
-                subprocess.check_call([*grid, "space", "create", "sessions", "--history=none"])
-                until("the view", lambda: bool(sessions.sql("SELECT to_regclass('spaces.sessions')")))
-                measure(sessions, options.writes)
-                subprocess.check_call([*grid, "verify"])
-                subprocess.check_call([*grid, "audit", "verify"])
-            finally:
-                up.send_signal(signal.SIGINT)
+        with grid_up(options.grid, Path(folder, "data"), "--nodes=1", "--partitions=1", f"--config={config}") as up:
+            sessions = Sessions(up.ready["gateways"][0], up.ready["database"]["url"])
+            subprocess.check_call([*up.command, "space", "create", "sessions", "--history=none"])
+            until("the view", lambda: bool(sessions.sql("SELECT to_regclass('spaces.sessions')")))
+            measure(sessions, options.writes)
+            subprocess.check_call([*up.command, "verify"])
+            subprocess.check_call([*up.command, "audit", "verify"])
 
 
 if __name__ == "__main__":

@@ -38,6 +38,8 @@ pub(super) async fn run_grid(
     let text = if output.stdout.is_empty() {
         &output.stderr
     } else {
+        // A warning may say that the output is incomplete.
+        eprint!("{}", String::from_utf8_lossy(&output.stderr));
         &output.stdout
     };
     Ok((

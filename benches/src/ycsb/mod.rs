@@ -5,6 +5,7 @@
 
 mod client;
 mod etcd;
+mod frames;
 mod redis;
 mod space;
 mod workload;
@@ -29,6 +30,7 @@ use crate::harness::seeded_rng::SeededRng;
 use crate::harness::session::GatewayAddresses;
 use client::Client;
 use etcd::Etcd;
+use frames::Frames;
 use redis::Redis;
 use space::{Routes, Space};
 pub(crate) use workload::Workload;
@@ -145,14 +147,19 @@ async fn open_sockets(
             (None, Via::One) => 0..1,
             (None, _) => number..number + 1,
         };
-        let (user, mut sockets) = (random_uuid()?, Vec::new());
+        let user = match token {
+            Some(_) => service,
+            None => random_uuid()?,
+        };
+        let mut sockets = Vec::new();
         for gateway in chosen {
-            sockets.push(match token {
-                Some(_) => {
-                    Box::pin(gateways.open_with(gateway, service, token.clone(), "")).await?
-                }
-                None => gateways.open(gateway, user).await?,
-            });
+            let token = token.clone().or_else(|| user_token(user));
+            let opening = Box::pin(Frames::open(gateways.endpoint(gateway), user, token));
+            sockets.push(
+                tokio::time::timeout(BATCH_TIMEOUT, opening)
+                    .await?
+                    .context("no connection to the gateway")?,
+            );
         }
         all.push(Connection::Space(Space::new(
             sockets,

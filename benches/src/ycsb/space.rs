@@ -1,6 +1,6 @@
 //! YCSB on a space, over a WebSocket. Every write has an idempotency key, as in the client libraries, and reads are linearizable.
 
-use std::fmt::Write as _;
+use std::io::Write as _;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
@@ -9,8 +9,8 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use spacegrid_client::Socket;
 
+use super::frames::{Frames, HEAD_BYTES_MAX};
 use super::workload::Operation;
 use crate::api::{Api, random_uuid};
 use crate::harness::session::GatewayAddresses;
@@ -60,12 +60,13 @@ pub(super) async fn create(api: &Api, admits_tokens: bool) -> anyhow::Result<()>
 /// An operation with its ID, which is also its idempotency key.
 type Call<'a> = (u64, &'a Operation);
 
-fn encode(calls: &[Call<'_>]) -> anyhow::Result<String> {
+fn encode(calls: &[Call<'_>], out: &mut Vec<u8>) -> anyhow::Result<()> {
     let (start, end) = match calls {
         [_] => ("", ""),
         _ => (r#"{"type":"batch","id":0,"calls":["#, "]}"),
     };
-    let mut out = start.to_owned();
+    out.resize(HEAD_BYTES_MAX, 0);
+    out.extend(start.as_bytes());
     for (id, Operation { key, record }) in calls {
         write!(out, r#"{{"id":{id},"#)?;
         match record {
@@ -73,16 +74,45 @@ fn encode(calls: &[Call<'_>]) -> anyhow::Result<String> {
                 out,
                 r#""type":"space_write","key":"{id}","data":{{"value":{value},"#
             )?,
-            None => out.push_str(r#""type":"space_read","data":{"#),
+            None => out.extend(br#""type":"space_read","data":{"#),
         }
         write!(out, r#""space":"{SPACE}","key":"{key}"}}}},"#)?;
     }
     out.pop();
-    Ok(out + end)
+    out.extend(end.as_bytes());
+    Ok(())
+}
+
+/// Checks the usual successes without parsing their records, which have no inner braces. `None` for any other reply.
+fn check_usual(calls: &[Call<'_>], text: &str) -> Option<()> {
+    let mut rest = match calls {
+        [_] => text,
+        _ => text.strip_prefix(r#"{"type":"reply","id":0,"data":{"answers":["#)?,
+    };
+    for (_, operation) in calls {
+        let answer = rest
+            .trim_start_matches(',')
+            .strip_prefix(r#"{"type":"reply","#)?;
+        let (data, after) = answer.split_once('{')?.1.split_once('}')?;
+        rest = if operation.record.is_some() {
+            data.strip_prefix(r#""version":"#)
+                .and(after.strip_prefix('}'))?
+        } else {
+            let entry = data.strip_prefix(r#""entry":{"#)?;
+            operation
+                .check_read(Some(&entry.as_bytes()[entry.find('{')?..]))
+                .ok()?;
+            after.split_once('}')?.1.strip_prefix("}}")?
+        };
+    }
+    Some(())
 }
 
 /// Checks the answers, and returns the calls that must be sent again.
 fn unfinished<'a>(calls: &[Call<'a>], text: &str) -> anyhow::Result<Vec<Call<'a>>> {
+    if check_usual(calls, text).is_some() {
+        return Ok(Vec::new());
+    }
     let whole: Answer<'_> = serde_json::from_str(text)?;
     let mut again = Vec::new();
     for (index, &(id, operation)) in calls.iter().enumerate() {
@@ -153,18 +183,20 @@ impl Routes {
 
 pub(super) struct Space {
     /// With routes, one for each gateway.
-    sockets: Vec<Socket>,
+    sockets: Vec<Frames>,
     routes: Option<Routes>,
     next_id: u64,
+    buffer: Vec<u8>,
 }
 
 impl Space {
     /// The sockets' user must be new, so that its idempotency keys are unused. Each connection `number` has its own range of them.
-    pub(super) fn new(sockets: Vec<Socket>, routes: Option<Routes>, number: usize) -> Self {
+    pub(super) fn new(sockets: Vec<Frames>, routes: Option<Routes>, number: usize) -> Self {
         Self {
             sockets,
             routes,
             next_id: ((number as u64) << 32) + 1,
+            buffer: Vec::new(),
         }
     }
 
@@ -177,15 +209,36 @@ impl Space {
         let socket = &mut self.sockets[gateway];
         let mut retries = 0;
         loop {
-            let message = encode(&calls)?;
-            socket.send(message.into()).await?;
-            let answer = socket.receive().await?;
-            calls = unfinished(&calls, answer.as_str())?;
+            encode(&calls, &mut self.buffer)?;
+            calls = unfinished(&calls, socket.call(&mut self.buffer).await?)?;
             if calls.is_empty() {
                 return Ok(retries);
             }
             retries += calls.len() as u64;
             tokio::time::sleep(RETRY_PAUSE).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_success_with_the_right_record_passes_the_quick_check() {
+        let [read, write] = [None, Some(String::new())].map(|record| Operation {
+            key: "user1".to_owned(),
+            record,
+        });
+        let calls = [(1, &read), (2, &write)];
+        let reply = concat!(
+            r#"{"type":"reply","id":0,"data":{"answers":["#,
+            r#"{"type":"reply","id":1,"data":{"entry":{"key":"user1","value":{"field0":"user1x"},"version":7}}},"#,
+            r#"{"type":"reply","id":2,"data":{"version":8,"created":false}}]}}"#
+        );
+        assert_eq!(check_usual(&calls, reply), Some(()));
+        assert!(unfinished(&calls, &reply.replace("user1x", "user2x")).is_err());
+        let shed = reply.replace(r#""reply","id":2"#, r#""error","code":"overloaded","id":2"#);
+        assert_eq!(unfinished(&calls, &shed).expect("a retry")[0].0, 2);
     }
 }

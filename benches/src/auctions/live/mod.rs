@@ -23,7 +23,7 @@ use serde_json::json;
 use tokio::time::{sleep, sleep_until};
 
 use crate::api::{Api, Money};
-use crate::auctions::history::{run_grid, steps_of};
+use crate::auctions::history::{Step, run_grid, steps_of};
 use crate::auctions::lots::{KEEP_OPEN_LOT, Sale};
 use crate::auctions::watch::audience::{Audience, SendTimes};
 use crate::context::Context;
@@ -167,6 +167,20 @@ impl<'a> LiveSale<'a> {
         Ok(kills)
     }
 
+    /// `grid replay` warns and omits the latest steps while a restarted node cannot serve them, so this repeats it for at most
+    /// [`INVOICE_WAIT`].
+    async fn logged_steps(&self) -> anyhow::Result<Vec<Step>> {
+        let (last, _) = self.sale.progress().await?;
+        let until = Instant::now() + INVOICE_WAIT;
+        loop {
+            let steps = steps_of(self.context, self.sale.id).await?;
+            if steps.len() as u64 >= last || Instant::now() > until {
+                return Ok(steps);
+            }
+            sleep(POLL_PAUSE).await;
+        }
+    }
+
     /// Waits for the invoices of so many lots, at most [`INVOICE_WAIT`]. Returns each line's lot, buyer and hammer price.
     async fn invoice_lines(&self, lots: usize) -> anyhow::Result<Vec<(u32, Lead)>> {
         #[derive(Deserialize)]
@@ -221,11 +235,7 @@ pub(crate) async fn run(context: &Context, plan: LivePlan) -> anyhow::Result<Liv
     let receipts = live.ring.receipts();
     let count = |action| receipts.iter().filter(|it| it.action == action).count();
     let invoiced = live.invoice_lines(count(Action::Sell)).await?;
-    let verdict = check_sale(
-        &steps_of(context, live.sale.id).await?,
-        &receipts,
-        &invoiced,
-    );
+    let verdict = check_sale(&live.logged_steps().await?, &receipts, &invoiced);
     let (is_verified, verify_output) = run_grid(context, &["verify"]).await?;
     // Counted last, so that a late duplicate is included.
     let (step, _) = live.sale.progress().await?;
@@ -234,8 +244,8 @@ pub(crate) async fn run(context: &Context, plan: LivePlan) -> anyhow::Result<Liv
     let to_hammer = |(lot, at): &(u32, i64)| Some(verdict.hammers.get(lot)? - at);
     Ok(LiveReport {
         ok: verdict.violations.is_empty()
-            && watchers.is_complete()
-            && consoles.is_complete()
+            && watchers.has_every_step()
+            && consoles.has_every_step()
             && is_verified,
         machine: Machine::read(),
         sale_id: live.sale.id,

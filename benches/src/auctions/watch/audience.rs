@@ -60,8 +60,8 @@ impl Delivery {
     }
 
     /// Whether every watcher received every step once and in order.
-    pub(crate) fn is_complete(&self) -> bool {
-        self.delivered == self.expected && self.missed + self.doubled + self.snapshots == 0
+    pub(crate) fn has_every_step(&self) -> bool {
+        self.delivered == self.expected && self.missed + self.doubled == 0
     }
 }
 
@@ -183,7 +183,7 @@ mod tests {
 
     #[test]
     fn a_missing_repeated_or_reordered_step_fails_the_delivery() {
-        assert!(delivery_of(&[4, 5, 6]).is_complete());
+        assert!(delivery_of(&[4, 5, 6]).has_every_step());
         let faulty: [&[u64]; 6] = [
             &[5, 6],
             &[4, 6],
@@ -193,11 +193,8 @@ mod tests {
             &[4, 5, 6, 6],
         ];
         for steps in faulty {
-            assert!(!delivery_of(steps).is_complete(), "{steps:?}");
+            assert!(!delivery_of(steps).has_every_step(), "{steps:?}");
         }
-        let mut reset = delivery_of(&[4, 5, 6]);
-        reset.snapshots = 1;
-        assert!(!reset.is_complete());
     }
 
     #[test]

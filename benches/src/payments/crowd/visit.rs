@@ -120,10 +120,14 @@ impl Visit {
         actions.any(|action| action == Action::WaitingPage)
     }
 
-    /// Leaves out the waiting page, which an event without a room lacks.
+    /// Leaves out the waiting page and its scripts, which an event without a room lacks.
     pub(crate) fn without_room(mut self) -> Self {
-        let is_waiting = |action| matches!(action, Action::WaitingPage | Action::RequestCode);
-        self.steps.retain(|(action, _)| !is_waiting(*action));
+        self.steps.retain(|step| {
+            !matches!(
+                step,
+                (Action::WaitingPage, _) | (Action::RequestCode, Step::Get(_))
+            )
+        });
         self
     }
 
@@ -191,6 +195,14 @@ mod tests {
         for text in ["[opn]", "GET /", "[open]\nPUT /", "[open]\nSEND 1"] {
             assert!(Visit::parse(text, Uuid::nil()).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn a_buyer_without_a_room_still_requests_a_code() {
+        let visit = Visit::parse(PAGES, Uuid::nil()).unwrap().without_room();
+        assert!(!visit.has_waiting_page());
+        let mut steps = visit.steps.iter();
+        assert!(steps.any(|step| matches!(step, (Action::RequestCode, Step::Post(..)))));
     }
 
     #[test]
