@@ -10,6 +10,8 @@ import { Pages, jsonField, preview, redraw } from "./unitdata.js";
 const PAGE_ENTRIES = 50;
 /** An entry's fields lie within the page, its list and the entry. */
 const ENTRY_DEPTH = 3;
+/** @type {Parameters<typeof table>[1]} */
+const SPACE_COLUMNS = [["Space"], ["Entries", "number"], ["Waiting", "number"], ["Delayed", "number"], ["Leased", "number"], ["Dead", "number"], ["Size", "number"]];
 
 /** @type {Source<{spaces: Space[], unreachable: number[]}>} */
 const listing = new Source(() => get("/spaces"));
@@ -35,7 +37,7 @@ async function readPage(path) {
 
 /** @param {string} name */
 function query(name) {
-  const fields = ["prefix", "where", "reverse"].map((field) => [field, fieldById(`space-${field}`).value]);
+  const fields = ["prefix", "where", "state", "reverse"].map((field) => [field, fieldById(`space-${field}`).value]);
   const parameters = { ...Object.fromEntries(fields.filter(([, value]) => value)), limit: String(PAGE_ENTRIES), partial: "true" };
   /** @type {Pages<Awaited<ReturnType<typeof readPage>>>} */
   const pages = new Pages(`/spaces/${encodeURIComponent(name)}/entries`, parameters, readPage);
@@ -87,11 +89,13 @@ function editEntry(key, overview) {
     fields: [label],
     explain: () => [
       `Version ${entry.version}, leased ${counted(entry.deliveries ?? 0, "time")}. Saving replaces the value, and keeps the remaining lifetime.`,
-      ...(entry.leased_until ? ["It is leased: after saving, its taker cannot acknowledge it, and it is delivered again."] : []),
+      ...(entry.leased_until ? ["It is leased or delayed: after saving, it is delivered as a new job."] : []),
+      ...(entry.kind === "dead" ? ["It is dead: after saving, it is delivered as a new job."] : []),
     ],
     act: async () => {
       const ttlMs = entry.expires_at ? Math.max(1, Date.parse(entry.expires_at) - overview().at_ms) : 0;
-      await apply(pages, { op: "write", key, if_version: entry.version, ttl_ms: ttlMs }, area.value);
+      const kind = entry.kind === "result" ? entry.kind : undefined;
+      await apply(pages, { op: "write", key, if_version: entry.version, ttl_ms: ttlMs, kind }, area.value);
       return "Saved.";
     },
   });
@@ -123,6 +127,19 @@ function deleteEntry(key) {
   }
 }
 
+/** @param {string | undefined} key */
+function retryEntry(key) {
+  const [{ pages }, entry] = [chosen, shownEntry(key)];
+  if (entry) {
+    confirmAction({
+      title: `Retry ${entry.key}?`,
+      verb: "Retry",
+      explain: () => ["The job returns to its queue with all its attempts."],
+      act: () => apply(pages, { op: "retry", key, if_version: entry.version }).then(() => "The job waits for a worker."),
+    });
+  }
+}
+
 /** @type {Record<string, (target: string | undefined, overview: () => Overview) => void>} */
 export const SPACE_ACTIONS = {
   "choose-space": (name) => {
@@ -133,12 +150,14 @@ export const SPACE_ACTIONS = {
   "add-entry": addEntry,
   "edit-entry": editEntry,
   "delete-entry": deleteEntry,
+  "retry-entry": retryEntry,
 };
 
 /** @param {Space} space */
 function spaceRow({ space, entries, bytes: size, status, pending, closed }) {
   const badges = [closed && badge("warn", "closed: no roles"), pending && badge("warn", `changing: ${pending.activated} of ${pending.partitions} partitions`)];
-  return [[button(space, "choose-space", space, `${space}: show its settings and entries`), " ", ...badges], count(entries), count(status.leased ?? 0), bytes(size)];
+  const counts = [entries, status.waiting, status.delayed, status.leased, status.dead].map((number) => count(number ?? 0));
+  return [[button(space, "choose-space", space, `${space}: show its settings and entries`), " ", ...badges], ...counts, bytes(size)];
 }
 
 /** @param {Space} space */
@@ -151,22 +170,27 @@ function settingsCard({ space, definition, status, closed }) {
     "Index", [`${fields.join(", ")} `, Boolean(status.indexes?.[`entry/${fields.join(",")}`]?.unfilled) && badge("warn", "filling")],
   ]);
   const roles = Object.entries(definition.roles).map(([right, names]) => [right === "owner" ? "Owners may" : `May ${right}`, names.join(", ") || (isOpen ? "anyone" : "admin")]);
-  const rows = [...indexes, ["Lifetime", duration(definition.ttl_ms)], ...roles, ["Schema", definition.schema === null ? "–" : preview(JSON.stringify(definition.schema))]];
+  const limits = [["Attempts", definition.attempts ? count(definition.attempts) : "–"], ["When full", definition.evict ? "evicts" : "rejects"]];
+  const rows = [...indexes, ["Lifetime", duration(definition.ttl_ms)], ...limits, ...roles, ["Schema", definition.schema === null ? "–" : preview(JSON.stringify(definition.schema))]];
   return card(`Settings of ${space}`, table("Settings", [["Setting"], ["Value", "prose"]], rows, ""), hint(`\`grid space alter ${space}\` changes them.`));
 }
 
 function showEntries() {
   const { name, pages } = chosen;
   const page = pages.source.read();
-  const rows = page?.items.map(({ key, value, expires_at: expiresAt, leased_until: leasedUntil }) => [
-    [button(key, "edit-entry", key, `${key}: inspect or edit`)], preview(value), timeText(expiresAt), timeText(leasedUntil), button("Delete", "delete-entry", key, `Delete ${key}`),
+  const rows = page?.items.map(({ key, value, expires_at: expiresAt, leased_until: leasedUntil, kind, failures = 0, error }) => [
+    [button(key, "edit-entry", key, `${key}: inspect or edit`), " ", kind && badge(kind === "dead" ? "bad" : "", kind)],
+    [preview(value), error && hint(`${counted(failures, "failure")}. Last error: ${error}`)],
+    timeText(expiresAt),
+    timeText(leasedUntil),
+    [kind === "dead" && button("Retry", "retry-entry", key, `Retry ${key}`), " ", button("Delete", "delete-entry", key, `Delete ${key}`)],
   ]);
   const whenEmpty = page?.next ? "This page is empty, but more follow." : "No entries match.";
   render("space-title", `Entries of ${name}`);
   render(
     "space-entries",
     pages.source.status(),
-    rows && table("Entries", [["Key", "prose"], ["Value", "prose"], ["Expires"], ["Leased until"], ["Action"]], rows, whenEmpty),
+    rows && table("Entries", [["Key", "prose"], ["Value", "prose"], ["Expires"], ["Leased or delayed until"], ["Action"]], rows, whenEmpty),
     page?.missing_partitions ? hint(`The list lacks ${counted(page.missing_partitions, "partition")} that did not answer.`) : null,
     pages.footer("page-entries"),
     h("div", { class: "buttons" }, button("New entry", "add-entry")),
@@ -182,7 +206,7 @@ export function showSpaces() {
   render("space-list", card(
     "Spaces",
     listing.status(),
-    spaces && table("Spaces", [["Space"], ["Entries", "number"], ["Leased", "number"], ["Size", "number"]], spaces.map(spaceRow), "There is no space. `grid space create` makes one."),
+    spaces && table("Spaces", SPACE_COLUMNS, spaces.map(spaceRow), "There is no space. `grid space create` makes one."),
     unreachable.length > 0 && hint(`The figures lack ${counted(unreachable.length, "partition")} that did not answer.`),
     operator.isReadOnly && hint("Entries contain users' data, which read-only operators do not get."),
   ));

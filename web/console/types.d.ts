@@ -73,8 +73,10 @@ export interface ReportKind { name: string; description: string; filters: string
 export interface Bars { unit: string; labels?: string[]; times_ms?: number[]; series: { name: string; values: number[] }[] }
 export interface Report { columns: { name: string; is_number: boolean }[]; rows: (string | null)[][]; has_more: boolean; chart: Bars | null; chart_error: string | null }
 export interface Space extends Unit {
-  space: string; entries: number; bytes: number; closed: boolean; status: Unit["status"] & { leased?: number };
-  definition: { indexes: string[][]; ttl_ms: number | null; schema: unknown; roles: Record<string, string[]> } | null;
+  space: string; entries: number; bytes: number; closed: boolean; status: Unit["status"] & { waiting?: number; delayed?: number; leased?: number; dead?: number };
+  definition: { indexes: string[][]; ttl_ms: number | null; attempts?: number; evict?: boolean; schema: unknown; roles: Record<string, string[]> } | null;
 }
 /** The value is JSON text. */
-export interface SpaceEntry { key: string; value: string; version: number; expires_at?: string; leased_until?: string; deliveries?: number }
+export interface SpaceEntry {
+  key: string; value: string; version: number; expires_at?: string; leased_until?: string; deliveries?: number; failures?: number; error?: string; kind?: string;
+}

@@ -4,20 +4,23 @@ import { askCode, deviceLabel } from "./accounts.js";
 import { withFreshLogin } from "./again.js";
 import { onNews } from "./bell.js";
 import { offerConsent } from "./consent.js";
-import { attempt, filled, Mistake, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
+import { attempt, filled, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
 import { description, leave, logOutHere, rename } from "./identity.js";
 import { admitsMember } from "./members.js";
 import { t } from "../common/language.js";
 import { show as money } from "../common/money.js";
-import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "../common/page.js";
+import { answerOf, at, codeOf, failureText, grid, make, say, sayForNow, show, startPage } from "../common/page.js";
 import { hasPasskeys, makePasskey } from "./passkeys.js";
 import { dropPush } from "./push.js";
+import { typedLogin, typedPhone } from "./registration.js";
 import { drawSecondFactor, offerSecondFactor } from "./secondfactor.js";
 import { moment } from "../common/times.js";
 
 /** @type {OwnAccount} */
 let account;
 let name = "";
+/** @type {string | null | undefined} */
+let unconfirmedPhone;
 
 /** @param {string} title @param {string} detail @param {HTMLElement} last */
 const row = (title, detail, last) => make("li", { class: "entry" }, make("div", {}, make("strong", {}, title), make("p", { class: "hint" }, detail)), last);
@@ -41,7 +44,7 @@ function draw(fresh) {
   account = fresh;
   at("name-now").textContent = name || t("Not set");
   at("mail-now").textContent = account.mail;
-  at("phone-now").textContent = account.phone ?? t("Not set");
+  at("phone-now").textContent = account.phone ?? (unconfirmedPhone ? t("{phone} (not confirmed)", { phone: unconfirmedPhone }) : t("Not set"));
   at("handle-now").textContent = account.login ?? t("Not set");
   at("password-now").textContent = account.has_password ? "••••••••" : t("Not set");
   at("password-who").defaultValue = account.mail;
@@ -57,7 +60,9 @@ function draw(fresh) {
 
 /** @param {object} wanted @param {HTMLElement} message */
 async function change(wanted, message) {
-  draw(await withFreshLogin(account, () => grid.post("/v1/account/change", wanted)));
+  const changed = await withFreshLogin(account, () => grid.post("/v1/account/change", wanted));
+  unconfirmedPhone = "phone" in wanted ? undefined : unconfirmedPhone;
+  draw(changed);
   sayForNow(message, "good", t("Saved."));
 }
 
@@ -69,29 +74,28 @@ function endSession(which) {
   });
 }
 
-/** The typed phone number without spaces or punctuation; empty if the field is empty. */
-function typedPhone() {
-  const phone = at("own-phone").value.replace(/[\s()./\p{Pd}\p{Cf}]/gu, "").replace(/^00/, "+");
-  if (!/^(\+\d{6,15})?$/.test(phone)) {
-    throw new Mistake(at("own-phone"), t("Please include the country code, such as +49."));
-  }
-  return phone;
-}
-
-/** Sets up the form that changes the email address or phone number. The new value must be confirmed with a code sent to it. @param {"mail" | "phone"} kind @param {() => string} typed */
+/**
+ * Sets up the form that changes the email address, phone number or username. A code confirms it: a username's goes to the account's address.
+ * @param {"mail" | "phone" | "handle"} kind @param {() => string} typed
+ */
 function offerChange(kind, typed) {
   const [form, message, code, codePart] = [at(`${kind}-form`), at(`${kind}-said`), at(`own-${kind}-code`), at(`own-${kind}-code-part`)];
-  at(`own-${kind}`).addEventListener("input", () => show(codePart, false));
+  const field = kind === "handle" ? "login" : kind;
+  field === "login" || at(`own-${kind}`).addEventListener("input", () => show(codePart, false));
   onSubmit(form, message, async () => {
-    const who = typed();
+    const value = typed();
+    const who = field === "login" ? account.mail : value;
     if (who !== "" && (codePart.hidden || code.value === "")) {
+      // A later login by code would replace this code. An empty change only checks that the login is recent.
+      field === "login" && (await withFreshLogin(account, () => grid.post("/v1/account/change", {}).catch((error) => codeOf(error) === "bad_request" || Promise.reject(error))));
       await askCode(who);
       show(codePart, true);
       say(message, "info", t("We have sent a code to {who}.", { who }));
       code.focus();
       return;
     }
-    await change(who === "" ? { [kind]: "" } : { [kind]: who, code: typedCode(code) }, message);
+    const wanted = who === "" ? { [field]: "" } : { [field]: value, code: typedCode(code) };
+    await change(wanted, message);
     code.value = "";
     show(codePart, false);
   });
@@ -143,8 +147,8 @@ function listen() {
   offerToShowPasswords();
   onSubmit(at("name-form"), at("name-said"), saveName);
   offerChange("mail", () => typedMail(at("own-mail")));
-  offerChange("phone", typedPhone);
-  onSubmit(at("handle-form"), at("handle-said"), () => change({ login: at("own-handle").value.trim() }, at("handle-said")));
+  offerChange("phone", () => typedPhone(at("own-phone")));
+  offerChange("handle", () => typedLogin(at("own-handle")));
   onSubmit(at("password-form"), at("password-said"), savePassword);
   at("add-passkey").addEventListener("click", () => attempt(at("passkeys-said"), addPasskey));
   at("end-others").addEventListener("click", () => endSession({ others: true }));
@@ -160,12 +164,13 @@ async function start() {
   }
   const [own, person, login] = await Promise.all([grid.get("/v1/account"), grid.get("/v1/person"), description()]);
   name = person.name ?? "";
+  unconfirmedPhone = person.unconfirmed_phone;
   rename(name);
   draw(own);
   at("own-name").value = name;
-  at("own-phone").value = account.phone ?? "";
+  at("own-phone").value = account.phone ?? unconfirmedPhone ?? "";
   at("own-handle").value = account.login ?? "";
-  show(at("phone-part"), Boolean(login.accounts?.phone || account.phone));
+  show(at("phone-part"), Boolean(login.accounts?.phone || account.phone || unconfirmedPhone));
   listen();
   offerSecondFactor(draw);
   offerConsent(person, login.accounts?.consent);

@@ -1,13 +1,15 @@
 /** The account part of the login form: login, registration, password reset, and login links from emails. */
+/** @import { Details } from "./registration.js" */
 /** @typedef {"log_in" | "register" | "forgotten"} Purpose */
-/** @typedef {{who: string, purpose: Purpose, name?: string, consent?: string, path: string, until: number}} Asked a pending request for a one-time code */
+/** @typedef {{who: string, purpose: Purpose, details?: Details, consent?: string, path: string, until: number}} Asked a pending request for a one-time code */
 import { askCode, logIn, logInAfresh } from "./accounts.js";
 import { attempt, filled, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
 import { comeBackTo, wayBack } from "./identity.js";
 import { t } from "../common/language.js";
 import { consentField } from "./loginsteps.js";
-import { at, say, show } from "../common/page.js";
+import { at, codeOf, say, show } from "../common/page.js";
 import { hasPasskeys, provePasskey } from "./passkeys.js";
+import { offerDetails, typedDetails } from "./registration.js";
 import { device, store, stored } from "../common/storage.js";
 
 /** Key in local storage, not session storage: the login link opens a new tab, and a phone may discard this one while the user reads the email. */
@@ -54,15 +56,15 @@ function showProof() {
   at("proof-who").value = who;
   show(at("login-code-part"), !link);
   show(at("another-code"), !link);
-  show(at("first-password-part"), asked?.purpose !== "log_in");
+  show(at("first-password-part"), asked?.purpose !== "log_in" && at("first-password").value === "");
   at("first-password-label").textContent = asked?.purpose === "forgotten" ? t("New password") : t("New password (optional)");
   at(link ? "prove" : "login-code").focus();
 }
 
-/** @param {string} who @param {Purpose} purpose @param {string} [name] @param {string} [consent] */
-async function sendCode(who, purpose, name, consent) {
+/** @param {string} who @param {Purpose} purpose @param {Details} [details] @param {string} [consent] */
+async function sendCode(who, purpose, details, consent) {
   const { good_for_s: goodForS } = await askCode(who);
-  remember({ who, purpose, name, consent, path: wayBack(), until: Date.now() + goodForS * 1_000 });
+  remember({ who, purpose, details, consent, path: wayBack(), until: Date.now() + goodForS * 1_000 });
   at("login-code").value = "";
   showProof();
 }
@@ -88,9 +90,31 @@ async function prove() {
   const proof = link ? { link } : { who: asked?.who, code: typedCode(at("login-code")) };
   const field = at("first-password");
   const password = asked?.purpose === "forgotten" ? filled(field, t("Please enter a new password.")) : field.value;
-  const more = { name: asked?.name, new_password: asked?.purpose === "log_in" ? undefined : password || undefined };
-  await (asked ? logIn : logInAfresh)({ ...proof, ...more, ...(asked?.consent ? { consent: asked.consent } : {}) });
+  const more = { ...asked?.details, new_password: asked?.purpose === "log_in" ? undefined : password || undefined };
+  await (asked ? logIn : logInAfresh)({ ...proof, ...more, ...(asked?.consent ? { consent: asked.consent } : {}) }).catch(offerCorrection);
   done();
+}
+
+/** Shows the field that the gateway has rejected. The code is still valid. @param {unknown} error */
+function offerCorrection(error) {
+  if (codeOf(error) === "weak_password") {
+    show(at("first-password-part"), true);
+  } else if (codeOf(error) === "taken" && asked?.purpose === "register") {
+    showForm("new-form");
+    at("new-login").focus();
+  }
+  throw error;
+}
+
+async function register() {
+  const [details, who, consent] = [typedDetails(), typedMail(at("new-mail")), consentBox?.accepted()];
+  at("first-password").value = at("new-password").value;
+  if (asked?.purpose === "register" && asked.who === who && asked.until > Date.now()) {
+    remember({ ...asked, details, consent });
+    showProof();
+  } else {
+    await sendCode(who, "register", details, consent);
+  }
 }
 
 function listen() {
@@ -100,7 +124,7 @@ function listen() {
   at("way-new").addEventListener("click", () => showForm("new-form"));
   at("password").addEventListener("input", () => (at("log-in").textContent = at("password").value ? t("Log in") : t("Send me a code")));
   onSubmit(at("in-form"), message, enter);
-  onSubmit(at("new-form"), message, () => sendCode(typedMail(at("new-mail")), "register", at("new-name").value.trim() || undefined, consentBox?.accepted()));
+  onSubmit(at("new-form"), message, register);
   onSubmit(at("proof-form"), message, prove);
   onClick(at("forgotten"), () => sendCode(typedWho(), "forgotten"));
   onClick(at("use-passkey"), async () => {
@@ -109,13 +133,14 @@ function listen() {
   });
   onClick(at("another-code"), async () => {
     if (asked) {
-      await sendCode(asked.who, asked.purpose, asked.name, asked.consent);
+      await sendCode(asked.who, asked.purpose, asked.details, asked.consent);
       say(message, "good", t("We have sent you a new code."));
     }
   });
   at("start-over").addEventListener("click", () => {
     const wasNew = asked?.purpose === "register";
     link = "";
+    at("first-password").value = "";
     remember(null);
     showForm(wasNew ? "new-form" : "in-form");
     at(wasNew ? "new-mail" : "who").focus();
@@ -143,6 +168,7 @@ export function offerAccounts({ phone, consent }, text, onDone) {
   if (phone) {
     at("who-label").textContent = t("Email address, phone number or username");
   }
+  void offerDetails();
   offerToShowPasswords();
   show(at("use-passkey"), hasPasskeys());
   listen();

@@ -27,6 +27,7 @@ const kinds = () => ({
   seats_moved: [t("Your seats have changed, and you have new tickets"), "/orders"],
   seats_taken_out: [t("Your seats were removed and will be refunded"), "/orders"],
   hold_taken_out: [t("Your reserved seats are no longer available"), "/event/"],
+  refund_failed: [t("A refund for your event has failed"), "/sale/"],
   payment_expired: [t("Your time to pay has run out"), "/orders"],
   payment_failed: [t("Your payment failed"), "/orders"],
   paid_too_late: [t("Your payment arrived too late and will be refunded"), "/orders"],
@@ -82,7 +83,7 @@ function addressOf(page, { about = "", event_id: eventId = "", lot, invoice, sta
   if (lot && page !== "/bids") {
     return lotAddress(about, lot);
   }
-  return { "/auction/": page + about, "/selling/": page + about, "/catalogue/": catalogueAddress(about), "/event/": `${page}${eventId}?shop` }[page] ?? page;
+  return { "/auction/": page + about, "/selling/": page + about, "/catalogue/": catalogueAddress(about), "/event/": `${page}${eventId}?shop`, "/sale/": `${page}${eventId}#orders` }[page] ?? page;
 }
 
 /** Cache by event ID, so that each name is fetched once. @type {Map<string, Promise<string>>} */

@@ -93,7 +93,7 @@ function showTimes() {
   at("clock-note").textContent = isLive ? next : extendedText();
 }
 
-const STATUS = { open: [t("Live"), "good live"], scheduled: [t("Upcoming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
+const STATUS = { open: [t("Open"), "good live"], scheduled: [t("Upcoming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
 
 /** After a cut the price is known before the bids that made it: the newest of those that are known may be passed. */
 function leader() {

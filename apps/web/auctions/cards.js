@@ -14,7 +14,7 @@ export const badge = (text, kind) => make("span", { class: `badge ${kind}` }, te
 /** The cards' heading level. A page with a single list has no `h2` above them. */
 export const HEADING = document.querySelector("main h2") ? "h3" : "h2";
 
-const STATUS = { open: [t("Live"), "good"], scheduled: [t("Upcoming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
+const STATUS = { open: [t("Open"), "good"], scheduled: [t("Upcoming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
 
 /** @param {Auction} auction */
 export function auctionCard(auction) {

@@ -18,7 +18,7 @@ export const URGENT_MS = 120_000;
 
 /** @type {Record<LotState, Badge>} */
 const STATES = {
-  open: ["good", t("Live")],
+  open: ["good", t("Open")],
   held_back: ["", t("Suspended")],
   sold: ["muted", t("Sold")],
   passed: ["muted", t("Unsold")],
@@ -30,7 +30,12 @@ const STATES = {
 export const badgeOf = ([kind, text]) => make("span", { class: `badge ${kind}` }, text);
 
 /** @param {Pick<LotNow, "state" | "live">} now */
-export const stateBadge = ({ state, live }) => badgeOf(state === "open" && live?.phase === "waiting" ? ["", t("Upcoming")] : STATES[state]);
+export function stateBadge({ state, live }) {
+  if (state === "open" && live) {
+    return badgeOf(live.phase === "waiting" ? ["", t("Upcoming")] : ["good", t("Live")]);
+  }
+  return badgeOf(STATES[state]);
+}
 
 /** @param {{state: LotState}} now */
 export const isUnfinished = ({ state }) => state === "open" || state === "held_back";

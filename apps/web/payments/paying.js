@@ -132,6 +132,7 @@ const REFUNDS = {
   under_way: (money) => t("Refund of {money} in progress", { money }),
   "under_way with_bank": (money) => t("Refund of {money} sent, pending at the buyer's bank", { money }),
   "under_way no_funds": (money) => t("Refund of {money} delayed: your balance at the payment provider is too low", { money }),
+  "under_way retrying": (money) => t("Refund of {money} rejected by the payment provider for now", { money }),
   "under_way to_wallet": (money) => t("Refund of {money} to the buyer's wallet in progress", { money }),
   "under_way disputed": (money) => t("Refund of {money} on hold until the payment dispute is resolved", { money }),
   sent: (money) => t("{money} refunded", { money }),

@@ -7,9 +7,13 @@ import { isNothing } from "../costs.js";
 import { negated, PAYMENT_METHODS } from "../documents.js";
 import { choiceField, moneyField, textField } from "../../common/fields.js";
 import { t } from "../../common/language.js";
+import { hasLevel, LEVEL_PERSONS } from "../../common/level.js";
 import { isBelow, show as money, sum } from "../../common/money.js";
 import { askFirst } from "../../common/question.js";
 import { CODE_LETTERS_MAX } from "./salefields.js";
+import { when } from "../../common/times.js";
+
+const namesBookings = await hasLevel(LEVEL_PERSONS);
 
 /** @param {Money} amount */
 const isNegative = ({ amount }) => amount.startsWith("-");
@@ -26,21 +30,33 @@ export function reversalOf(entries, isPaidBack, carried) {
   const counted = entries.filter((entry) => !isPaidBack || isNegative(entry.amount) !== Boolean(entry.is_reversal));
   const [most, latest] = [ifPositive(sum([...counted.map(size), ...(carried ? [carried] : [])])), counted.findLast((entry) => !entry.is_reversal && ifPositive(size(entry)))];
   const text = t("This books a counter-entry for an amount that was recorded by mistake. Both entries stay in the books, and no money moves.");
-  return most && { text, most, suggested: !latest || isBelow(most, size(latest)) ? most : size(latest), method: latest?.method };
+  const reversed = (/** @type {RecordedPayment} */ { at, by }) => entries.filter(({ reverses }) => reverses?.at === at && reverses.by === by).map(size);
+  const rests = counted.filter((entry) => !entry.is_reversal).map((entry) => ({ entry, rest: ifPositive(sum([size(entry), ...reversed(entry)])) }));
+  const originals = rests.flatMap(({ entry, rest }) => (rest ? [{ ...entry, amount: rest }] : []));
+  const last = originals.at(-1)?.amount ?? (latest && size(latest));
+  // Money from another invoice has no booking in this list.
+  return most && { text, most, originals: carried || !namesBookings ? [] : originals, suggested: !last || isBelow(most, last) ? most : last, method: latest?.method };
 }
 
 /**
  * @param {Office} office
- * @param {{title: string, text: string, yes: string, most: Money, suggested?: Money, method?: RecordedPayment["method"] | ""}} dialog with the method "", the staff must choose one
- * @param {(entry: {amount: Money, method: string, reference?: string}) => Promise<unknown>} book
+ * @param {{title: string, text: string, yes: string, most: Money, suggested?: Money, method?: RecordedPayment["method"] | "", originals?: RecordedPayment[]}} dialog
+ *   with the method "", the staff must choose one; a reversal chooses one of the `originals` instead
+ * @param {(entry: {amount: Money, method: string, reference?: string, reverses?: {at: string, by: string}}) => Promise<unknown>} book
  */
-export function askBooking(office, { most, suggested = most, method: usual = "bank_transfer", ...texts }, book) {
+export function askBooking(office, { most, suggested = most, method: usual = "bank_transfer", originals = [], ...texts }, book) {
   const amount = moneyField("amount", t("Amount in {currency}", { currency: most.currency }), suggested, office.unit);
   const method = choiceField("method", t("Payment method"), usual || undefined, PAYMENT_METHODS, usual ? {} : { none: "–" });
   const reference = textField("reference", t("Bank reference or receipt number"), "", { max: CODE_LETTERS_MAX });
+  const names = originals.map((one) => [money(one.amount), PAYMENT_METHODS[one.method], when(one.at), one.reference, one.by.slice(0, 8)].filter(Boolean).join(" · "));
+  const which = choiceField("original", t("Mistaken booking"), String(names.length - 1), Object.fromEntries(names.entries()));
+  which.input.addEventListener("change", () => (amount.input.value = originals[Number(which.read())].amount.amount));
   const deed = async () => {
     (isNothing(amount.needed()) || isBelow(most, amount.needed())) && amount.refuse(t("Please enter an amount of up to {money}.", { money: money(most) }));
-    await book({ amount: amount.needed(), method: method.needed(), reference: reference.read() });
+    const original = originals.length > 0 ? originals[Number(which.needed())] : undefined;
+    const how = original ? { method: original.method, reverses: { at: original.at, by: original.by } } : { method: method.needed() };
+    await book({ amount: amount.needed(), ...how, reference: reference.read() });
   };
-  return askFirst({ ...texts, parts: [amount.element, method.element, reference.element], deed });
+  const parts = originals.length > 0 ? [which, amount, reference] : [amount, method, reference];
+  return askFirst({ ...texts, parts: parts.map(({ element }) => element), deed });
 }

@@ -31,6 +31,7 @@ const KINDS = {
   below_reserve: t("Sold below the reserve"),
   written_bid: t("Written bid entered"),
   bid_withdrawal: t("Bid removed"),
+  similar_account: t("Please check"),
   paddle_number: t("Paddle number chosen"),
   early_invoice: t("Invoiced during the sale"),
   credit: t("Credit note"),

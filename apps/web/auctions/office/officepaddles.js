@@ -1,6 +1,6 @@
 /** A sale's bidders, for its staff: contacts, reputation, approval, limits and tax exemptions. */
 /**
- * @import { DepositState, Exemption, PaddleLine } from "../../../../client/npm/calls.js"
+ * @import { DepositState, Exemption, PaddleLine, SimilarAccount } from "../../../../client/npm/calls.js"
  * @import { Office } from "./office.js"
  */
 import { isNothing } from "../costs.js";
@@ -55,7 +55,7 @@ function askExemption({ saleId }, line) {
   const reason = choiceField("exemption", t("Tax exemption"), line.paddle.exemption, EXEMPTIONS, { none: t("No exemption") });
   return askFirst({
     title: nameOf(line),
-    text: t("The buyer's invoices state the reason instead of charging tax. Unpaid invoices are replaced. Keep the proof of the exemption on file."),
+    text: t("The buyer's invoices state the reason instead of charging tax. Unpaid invoices are replaced. If all are paid, they are replaced and the tax is refunded. Keep the proof of the exemption on file."),
     parts: [reason.element],
     yes: t("Save"),
     deed: () => send("/v1/saleroom/set-exemption", { sale_id: saleId, paddle: line.paddle.paddle, exemption: reason.read() }),
@@ -83,6 +83,14 @@ function contactOf({ contact: { mail, phone } = {} }) {
   return [mail && make("a", { href: `mailto:${encodeURIComponent(mail).replace("%40", "@")}` }, mail), aside(phone)];
 }
 
+/** @param {SimilarAccount} similar */
+function flagOf({ shares, part, number, faults }) {
+  const others = { staff: t("this sale's staff"), seller: t("a seller in this sale"), bidder: t("Paddle {number}", { number: number ?? "" }) };
+  const who = part ? others[part] : t("another account");
+  const text = shares === "mailbox" ? t("Same mailbox: {who}", { who }) : t("Same billing details: {who}", { who });
+  return make("small", { class: "similar" }, badgeOf(["bad", t("Please check")]), " ", text, faults ? ` · ${t("Negative marks there: {number}", { number: faults })}` : "");
+}
+
 /** @param {Office} office */
 export function paddleListing(office) {
   return new Listing({
@@ -94,13 +102,14 @@ export function paddleListing(office) {
     columns: () => [
       {
         name: t("Bidder"),
-        cell: ({ paddle, billing, is_manager: isManager }) => [
+        cell: ({ paddle, billing, is_manager: isManager, similar = [] }) => [
           ...[make("b", {}, String(paddle.paddle)), " ", make("bdi", {}, billing?.name ?? ""), " "],
           paddle.kind === "desk" && badgeOf(["", t("Floor bidder")]),
           paddle.kind === "room" && aside(t("Floor bids without a paddle")),
           isManager && badgeOf(["", t("Manager")]),
           paddle.exemption && badgeOf(["", EXEMPTIONS[paddle.exemption]]),
           aside([billing?.address.replace(/\s*\n\s*/g, ", "), billing?.tax_id].filter(Boolean).join(" · ")),
+          ...similar.map(flagOf),
         ],
       },
       { name: t("Contact"), cell: contactOf },
@@ -117,6 +126,7 @@ export function paddleListing(office) {
     filters: [
       [t("Not approved"), needsApproval],
       [t("Leading or won"), ({ used }) => !isNothing(used)],
+      [t("Please check"), ({ similar }) => Boolean(similar)],
       [t("Tax exemption"), ({ paddle }) => Boolean(paddle.exemption)],
     ],
   });

@@ -120,7 +120,8 @@ function reversalsOf(office, line) {
   const [debt, paid, repaid] = [ifPositive(negated(line.due)), reversalOf(line.payouts, false), reversalOf(line.payouts, true)];
   /** @param {string} yes @param {{text: string, most: Money}} dialog @param {object} flags @returns {Action} */
   const booking = (yes, dialog, flags) => {
-    const book = (/** @type {{amount: Money}} */ { amount, ...entry }) => send("/v1/saleroom/mark-sellers-paid", { sale_id: office.saleId, payouts: [{ code: line.code, amount }], ...entry, ...flags });
+    const book = (/** @type {{amount: Money, reverses?: object}} */ { amount, reverses, ...entry }) =>
+      send("/v1/saleroom/mark-sellers-paid", { sale_id: office.saleId, payouts: [{ code: line.code, amount, reverses }], ...entry, ...flags });
     return [yes, () => office.run(() => askBooking(office, { title: sellerName(line), yes, ...dialog }, book))];
   };
   return [

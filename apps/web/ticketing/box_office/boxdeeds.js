@@ -47,11 +47,14 @@ function ticketChoice(tickets) {
   return { chosen, needed, element: make("fieldset", {}, make("legend", { class: "unseen" }, t("Tickets")), ...ticks.map(({ element }) => element)) };
 }
 
-/** Records that the box office has paid out the refunds it owed for these seats. @param {string} orderId @param {string[]} seats */
-async function notePaidOut(orderId, seats) {
+/** The method by which an order was paid, if staff pay its refund. @param {Order["counter"]} counter */
+const usualMethod = (counter) => /** @type {const} */ ({ online: "bank_transfer", cash: "cash", terminal: "card_terminal" })[counter?.way ?? "online"];
+
+/** Records that the box office has paid out the refunds it owed for these seats. @param {string} orderId @param {string[]} seats @param {object} how */
+async function notePaidOut(orderId, seats, how) {
   const { refunds = [] } = (await freshOrder(orderId)) ?? {};
   for (const { refund_id } of refunds.filter((one) => isOwedAtCounter(one) && one.seats?.some((seat) => seats.includes(seat)))) {
-    await command("/v1/sales/settle-refund", { order_id: orderId, refund_id });
+    await command("/v1/sales/settle-refund", { order_id: orderId, refund_id, ...how });
   }
 }
 
@@ -86,6 +89,8 @@ export function refund(order) {
   const { order_id, counter, tickets = [] } = order;
   const choice = ticketChoice(tickets);
   const atOnce = counter ? tick(t("I am paying this refund now, at the box office"), true) : null;
+  const method = choiceField("refund-method", t("How does the money go back?"), usualMethod(counter), PAYMENT_METHODS);
+  atOnce?.input.addEventListener("change", () => (method.element.hidden = !atOnce.input.checked));
   const effect = make("p", { class: "message", role: "status" });
   const count = () => {
     const worth = sum(choice.chosen().map(unrefunded));
@@ -97,7 +102,7 @@ export function refund(order) {
   return askFirst({
     title: t("Cancel and refund these tickets?"),
     text: t("The seats go back on sale, and the remaining amount is refunded to the buyer."),
-    parts: [choice.element, effect, atOnce?.element ?? null],
+    parts: [choice.element, effect, atOnce?.element ?? null, atOnce && method.element],
     yes: t("Cancel and refund"),
     deed: async () => {
       /** @type {GivenBack} */
@@ -110,8 +115,9 @@ export function refund(order) {
         return done(t("Refund of {money} in progress", back));
       }
       // The tickets are cancelled even if this fails. A refund that is not recorded as paid out stays listed as an error.
-      const isNoted = atOnce.input.checked && (await notePaidOut(order_id, given.seats).then(() => true, () => false));
-      return done(isNoted ? t("Tickets cancelled. Pay out {money}.", back) : t("{money} is still to be refunded at the box office.", back));
+      const how = method.needed() === usualMethod(counter) ? {} : { method: method.needed() };
+      const isNoted = atOnce.input.checked && (await notePaidOut(order_id, given.seats, how).then(() => true, () => false));
+      return done(isNoted ? t("Tickets cancelled. Pay back {money}: {method}.", { ...back, method: PAYMENT_METHODS[method.needed()] }) : t("{money} is still to be refunded at the box office.", back));
     },
   });
 }
@@ -195,7 +201,7 @@ export function sendMoneyAgain({ order_id, total }, refunds) {
 
 /** Marks a refund as paid by other means, which stops the automatic refund. @param {Order} order @param {Refund} refund */
 export function settle({ order_id, counter }, { refund_id, money: owed }) {
-  const usual = /** @type {const} */ ({ online: "bank_transfer", cash: "cash", terminal: "card_terminal" })[counter?.way ?? "online"];
+  const usual = usualMethod(counter);
   const method = choiceField("refund-method", t("Payment method"), usual, PAYMENT_METHODS);
   return askFirst({
     title: t("Mark as refunded?"),

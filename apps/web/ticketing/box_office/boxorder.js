@@ -28,6 +28,7 @@ const REMEDIES = {
   under_way: t("This is taking longer than usual. Check the status in the payment provider's dashboard."),
   "under_way with_bank": t("Banks can take several days. No action is needed."),
   "under_way no_funds": t("Top up that balance. The refund is retried every hour."),
+  "under_way retrying": t("It is retried every hour, up to three times. Do not pay it by other means yet."),
   "under_way disputed": t("It is sent automatically if you win the dispute."),
   sent: "",
   failed: t("The payment provider rejected it: see their dashboard for the reason. Retry it, or refund the buyer manually."),
@@ -52,7 +53,7 @@ function nameOf(user, people) {
 /** Payment notes: `well` lists those that are finished or on track, `wrong` those that need attention. @param {Order} order */
 function moneyNotes(order) {
   const { refunds = [], disputes = [], from_wallet: wallet } = order;
-  const isWell = (/** @type {(typeof refunds)[number]} */ one) => one.stage === "sent" || (one.stage === "under_way" && grid.serverNow() - Date.parse(one.since) < LATE_MS);
+  const isWell = (/** @type {(typeof refunds)[number]} */ one) => one.stage === "sent" || (one.stage === "under_way" && one.detail !== "retrying" && grid.serverNow() - Date.parse(one.since) < LATE_MS);
   const well = [
     ...(wallet ? [t("including {money} from the buyer's wallet", { money: money(wallet) })] : []),
     ...refunds.filter(isWell).map(refundText),

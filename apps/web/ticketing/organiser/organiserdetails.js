@@ -9,6 +9,7 @@ import { LotPictures } from "../../common/lotpictures.js";
 import { ArtistChoice, TEXT_LETTERS_MAX } from "./organiserartist.js";
 import { buyerLimits, CONFIRMED_LABEL, confirmedText, GUESTS_DEFAULT, GUESTS_LABEL } from "./organiserbuyers.js";
 import { HOLD_MINUTES, SEATS_A_BUYER } from "./organiserevent.js";
+import { PAY_LABEL, timeToPay } from "./organiserpaying.js";
 import { titled } from "./organiserrows.js";
 import { SavedForm } from "./organisersaving.js";
 import { isUndated, neverBy } from "./organiserstage.js";
@@ -33,6 +34,7 @@ const namesFor = ({ when }) => ({
   off_sale_at: [t("Sales end"), when],
   max_seats_per_buyer: [t("Ticket limit per customer")],
   hold_seconds: [t("Reservation time (minutes)"), exactly],
+  pay_minutes: [PAY_LABEL],
   guests_per_address: [GUESTS_LABEL],
   confirmed_buyers: [CONFIRMED_LABEL, confirmedText],
 });
@@ -43,7 +45,7 @@ function valuesOf({ show, office }) {
   const about = Object.entries(show.about).filter(([field]) => ABOUT.includes(field));
   const sale = { on_sale_at: isUndated(show) ? undefined : show.on_sale_at, off_sale_at: office.terms?.off_sale_at };
   const buyers = { guests_per_address: office.terms?.guests_per_address ?? GUESTS_DEFAULT, confirmed_buyers: office.terms?.confirmed_buyers };
-  return { name, artist, max_seats_per_buyer, hold_seconds, ...buyers, ...sale, ...Object.fromEntries(about) };
+  return { name, artist, max_seats_per_buyer, hold_seconds, pay_minutes: office.terms?.pay_minutes ?? 0, ...buyers, ...sale, ...Object.fromEntries(about) };
 }
 
 /** @param {EditedEvent} event @param {Values} changes */
@@ -67,14 +69,14 @@ function saleFields({ zone }, names, values) {
   const most = wholeField("most", names.max_seats_per_buyer[0], values.max_seats_per_buyer, [1, Math.max(SEATS_A_BUYER[1], values.max_seats_per_buyer)]);
   const minutes = Math.ceil(values.hold_seconds / 60);
   const hold = wholeField("hold", names.hold_seconds[0], minutes, HOLD_MINUTES);
-  const buyers = buyerLimits(values);
+  const [paying, buyers] = [timeToPay(values.pay_minutes), buyerLimits(values)];
   const read = () => {
     const [from, until] = [opens.read(), closes.read()];
     const isAsItWas = from === values.on_sale_at && until === values.off_sale_at;
     isAsItWas || until === undefined || Date.parse(from ?? "") < Date.parse(until) || closes.refuse(t("This must be after sales start."));
-    return { on_sale_at: from, off_sale_at: until, max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() === minutes ? values.hold_seconds : hold.needed() * 60, ...buyers.read() };
+    return { on_sale_at: from, off_sale_at: until, max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() === minutes ? values.hold_seconds : hold.needed() * 60, ...paying.read(), ...buyers.read() };
   };
-  return { element: titled(t("Ticket sales"), beside(opens, closes), beside(most, hold), ...buyers.elements), read };
+  return { element: titled(t("Ticket sales"), beside(opens, closes), beside(most, hold), ...paying.elements, ...buyers.elements), read };
 }
 
 /** @param {EditedEvent} event @param {Names} names @param {Values} values */

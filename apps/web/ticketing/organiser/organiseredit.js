@@ -1,6 +1,7 @@
 /** The event editor. This file starts and stops sales; everything else is in tabs, shown one at a time. */
 /** @typedef {{element: HTMLElement, follow: () => void, isTouched?: () => boolean}} Part */
 import { t } from "../../common/language.js";
+import { hasLevel, LEVEL_PERSONS } from "../../common/level.js";
 import { datesPart } from "./organiserdates.js";
 import { detailsPart } from "./organiserdetails.js";
 import { EditedEvent } from "./organiserevent.js";
@@ -28,6 +29,7 @@ const PARTS = {
 };
 /** Each tab is built when first shown, and then keeps its input. @type {Map<string, Part>} */
 const built = new Map();
+const canDelete = await hasLevel(LEVEL_PERSONS);
 
 /** @param {EditedEvent} event @param {string} wanted */
 function choose(event, wanted) {
@@ -56,6 +58,7 @@ function showHead(event) {
   at("org-shop").textContent = stage === "draft" ? t("Preview") : t("View in shop");
   show(at("publish"), mayEdit && stage === "draft");
   show(at("unpublish"), mayEdit && isUnsold && !["draft", "over"].includes(stage));
+  show(at("delete-event"), canDelete && event.may("own") && event.description.sections.every(({ sold }) => sold === 0));
   show(at("open-sale"), mayEdit && ["undated", "coming", "closed"].includes(stage));
   show(at("close-sale"), mayEdit && stage === "open");
   show(at("org-run"), event.office.may.some((right) => right !== "doors"));
@@ -103,6 +106,17 @@ async function askVisibility(event, draft) {
 }
 
 /** @param {EditedEvent} event */
+async function askDeletion(event) {
+  const isDone = await askFirst({
+    title: event.show.name,
+    text: t("The event will be deleted for good. An event that has orders can only be cancelled."),
+    yes: t("Delete event"),
+    deed: () => grid.post("/v1/shows/delete", { event_id: event.id }),
+  });
+  isDone && location.assign(withRole("/organiser"));
+}
+
+/** @param {EditedEvent} event */
 function watch(event) {
   const look = rereading(() => event.reread(), sayProblem, CLEARING_PERIOD_MS);
   const showClearing = () => {
@@ -132,6 +146,7 @@ startOwnPage(async () => {
   at("org-door").href = `/door/${event.id}`;
   at("org-shop").href = `/event/${event.id}`;
   at("publish").addEventListener("click", () => askVisibility(event, false));
+  at("delete-event").addEventListener("click", () => askDeletion(event));
   at("unpublish").addEventListener("click", () => askVisibility(event, true));
   at("open-sale").addEventListener("click", () => askStep(event, "open"));
   at("close-sale").addEventListener("click", () => askStep(event, "close"));

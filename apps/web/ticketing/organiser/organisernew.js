@@ -7,6 +7,7 @@ import { ArtistChoice } from "./organiserartist.js";
 import { buyerLimits, GUESTS_NEW } from "./organiserbuyers.js";
 import { HOLD_MINUTES, postOnce, SEATS_A_BUYER } from "./organiserevent.js";
 import { hallRefusal, HallSource } from "./organiserhallsource.js";
+import { PAY_MINUTES_NEW, timeToPay } from "./organiserpaying.js";
 import { oneOf } from "./organiserrows.js";
 import { namesOf } from "./organiserseats.js";
 import { isHost, startOwnPage, withRole } from "../../common/ownpage.js";
@@ -47,17 +48,17 @@ function sellingPart(zone) {
   const opens = timeField("opens", t("Sales start"), "", { zone, hint: t("In the venue's local time.") });
   const most = wholeField("most", t("Ticket limit per customer"), 8, SEATS_A_BUYER);
   const hold = wholeField("hold", t("Reservation time (minutes)"), 10, HOLD_MINUTES);
-  const buyers = buyerLimits({ guests_per_address: GUESTS_NEW });
+  const [paying, buyers] = [timeToPay(PAY_MINUTES_NEW), buyerLimits({ guests_per_address: GUESTS_NEW })];
   show(opens.element, false);
   opening.element.addEventListener("change", () => show(opens.element, opening.read() === "timed"));
-  at("new-selling").append(opening.element, opens.element, beside(most, hold), ...buyers.elements);
+  at("new-selling").append(opening.element, opens.element, beside(most, hold), ...paying.elements, ...buyers.elements);
   // Computed once, so that a retry has the same body and is recognised as a retry.
   const now = new Date(grid.serverNow() - 60_000).toISOString();
   return (/** @type {string} */ startsAt, /** @type {number} */ largestTable) => {
     const onSaleAt = { later: () => undefined, now: () => now, timed: () => opens.needed() }[opening.read()]();
     opening.read() !== "timed" || Date.parse(onSaleAt ?? "") < Date.parse(startsAt) || opens.refuse(t("This must be before the event starts."));
     most.needed() >= largestTable || most.refuse(t("Tables are sold as a whole, and the largest has {number} seats.", { number: largestTable }));
-    return { ...(onSaleAt ? { on_sale_at: onSaleAt } : { opens_by_hand: true }), max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() * 60, ...buyers.read() };
+    return { ...(onSaleAt ? { on_sale_at: onSaleAt } : { opens_by_hand: true }), max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() * 60, ...paying.read(), ...buyers.read() };
   };
 }
 

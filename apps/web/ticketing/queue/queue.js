@@ -250,22 +250,27 @@ export class WaitingRoom {
     this.computeRank();
   }
 
-  /** Joins, or takes over the place of a credential. Resolves to whether the visitor then holds a place. @param {string} [credential] @param {string} [captcha] @returns {Promise<boolean>} */
-  async take(credential, captcha) {
+  /**
+   * Joins, or takes over the place of a credential. Resolves to whether the visitor then holds a place.
+   * @param {string} [credential]
+   * @param {{captcha?: string, hasWidgetFailed?: boolean}} [solved]
+   * @returns {Promise<boolean>}
+   */
+  async take(credential, { captcha, hasWidgetFailed } = {}) {
     /** @type {TakenPlace} */
     let taken;
     try {
-      taken = await this.post(`${this.path}/place`, { credential, captcha }, captcha === "unavailable" ? 0 : undefined);
+      taken = await this.post(`${this.path}/place`, { credential, captcha }, hasWidgetFailed ? 0 : undefined);
     } catch (error) {
       const code = rejectionCode(error);
       if (error instanceof Rejected && code === "captcha_required" && !captcha) {
         say(at("queue-message"), "info", t("Please confirm that you are a person."));
-        const { solveCaptcha } = await import("../../accounts/captcha.js");
+        const { solveCaptcha, UNAVAILABLE } = await import("../../accounts/captcha.js");
         const response = await solveCaptcha(/** @type {Widget} */ (error.detail), at("queue-message"));
         say(at("queue-message"), "info", "");
-        return this.take(credential, response);
+        return this.take(credential, { captcha: response, hasWidgetFailed: response === UNAVAILABLE });
       }
-      if (code === "unavailable" && captcha) {
+      if (code === "unavailable" && hasWidgetFailed) {
         throw new Rejected("captcha_required");
       }
       if (code === "unauthenticated" && (await this.login.ask())) {

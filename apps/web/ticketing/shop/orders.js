@@ -21,7 +21,7 @@ import { pocketOf } from "./pocket.js";
 import { isGone, isWaiting, pastRow, stageNews, waitingRow } from "./purchases.js";
 import { withTerms } from "./returning.js";
 import { mayHaveInvoice, openInvoice } from "./ticketinvoice.js";
-import { expiredCard, forPocket, outingCard, sharesNow } from "./tickets.js";
+import { cancelledSeatsOf, expiredCard, forPocket, outingCard, sharesNow } from "./tickets.js";
 import { hasEnded } from "../../common/times.js";
 import { hideTickets, keepTickets, showKept, startUnplugged } from "./unplugged.js";
 
@@ -171,7 +171,8 @@ async function outingsOf({ tickets, orders: all }) {
     const held = tickets.filter((ticket) => ticket.event_id === id).sort(bySeat);
     const own = await withTerms(isOver ? held : await Promise.all(held.map(withPicture)));
     const isOfCounter = all.some((order) => order.event_id === id && order.counter);
-    return own.length > 0 || (rules.cancelled && !isOver) ? [{ event, rules, tickets: own, isOfCounter, isOver }] : [];
+    const cancelledSeats = all.filter((order) => order.event_id === id).flatMap(cancelledSeatsOf);
+    return own.length + cancelledSeats.length > 0 || (rules.cancelled && !isOver) ? [{ event, rules, tickets: own, cancelledSeats, isOfCounter, isOver }] : [];
   });
   return (await Promise.all(found)).flat().sort((a, b) => Date.parse(a.event.starts_at) - Date.parse(b.event.starts_at));
 }

@@ -6,7 +6,8 @@
 /**
  * @typedef {OwnTicket & {client: Spacegrid, order?: Order, name?: string, picture?: string, terms?: Terms, isOffered: boolean}} Ticket includes
  *   its owner's client, and the name that it was bought for
- * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], isOfCounter: boolean, isOver: boolean}} Outing `isOfCounter`: has a box office order
+ * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], cancelledSeats: string[], isOfCounter: boolean, isOver: boolean}} Outing
+ *   `isOfCounter`: has a box office order
  * @typedef {{forms: string[], onDone: (text: string) => void}} Offered the export formats, and a callback for completed actions
  */
 import { askAddress } from "../../desk/about.js";
@@ -126,6 +127,19 @@ function movedNote(outing) {
   return make("p", { class: "message info" }, change, " ", right);
 }
 
+/** The seats of an order's returned or cancelled tickets. Pushed orders lack `cancelled_tickets`, so this derives the same list. @param {Order} order */
+export function cancelledSeatsOf({ stage, seats, tickets = [], refunds = [] }) {
+  const valid = new Set(tickets.flatMap(({ seat, moved_from: before }) => [seat, before]));
+  const ended = new Set([...refunds.flatMap((refund) => refund.seats ?? []), ...seats].filter((seat) => !valid.has(seat)));
+  return stage === "paid" ? [...ended].slice(0, Math.max(0, seats.length - tickets.length)) : [];
+}
+
+/** @param {Outing} outing */
+function cancelledList({ cancelledSeats }) {
+  const line = (/** @type {string} */ seat) => make("li", {}, make("span", { class: "badge bad" }, t("Ticket cancelled")), " ", seatName(seat));
+  return cancelledSeats.length > 0 ? make("ul", { class: "cancelled-tickets" }, ...cancelledSeats.map(line)) : null;
+}
+
 /** @param {EventDescription} event */
 const placeOf = ({ artist, venue }) => [artist, venue].filter(Boolean).join(" · ");
 
@@ -142,18 +156,21 @@ export function outingCard(outing, offered) {
     movedNote(outing),
     rules.cancelled ? make("p", { class: "message error" }, cancelled.filter(Boolean).join(" ")) : null,
     tickets.length > 0 ? make("ul", { class: "tickets" }, ...tickets.map((ticket) => ticketItem(ticket, outing, offered))) : null,
+    cancelledList(outing),
   );
 }
 
 /** A past event. Its tickets have no code and no actions. @param {Outing} outing */
-export function expiredCard({ event, tickets }) {
+export function expiredCard(outing) {
+  const { event, tickets } = outing;
   const line = (/** @type {Ticket} */ { seat, terms }) => make("li", {}, make("span", { class: "badge muted" }, t("Expired")), " ", seatName(seat, terms?.kind));
   return make(
     "section",
     { class: "card" },
     make("h3", {}, make("a", { href: `/event/${event.event_id}` }, event.name)),
     make("p", { class: "hint" }, when(event.starts_at, event.time_zone)),
-    make("ul", { class: "tickets" }, ...tickets.map(line)),
+    tickets.length > 0 ? make("ul", { class: "tickets" }, ...tickets.map(line)) : null,
+    cancelledList(outing),
   );
 }
 
