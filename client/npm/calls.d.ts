@@ -613,6 +613,14 @@ export type BidStep = {
   step: Money;
 };
 
+/** Names a recorded payment or payout, by two of its fields. */
+export type BookingId = {
+  /** When it was recorded. */
+  at: string;
+  /** The staff member who recorded it. A reversal counts for their till. */
+  by: string;
+};
+
 /** A buyer's contact details, as shown to the seller. */
 export type BuyerName = {
   /** The buyer's email address, which may be unconfirmed. */
@@ -665,6 +673,16 @@ export type Cancelled = {
   reason?: string;
 };
 
+/** A ticket that is no longer valid. */
+export type CancelledTicket = {
+  /** The ID of the event. */
+  event_id: string;
+  /** The ID of its order, which has the refund. */
+  order_id: string;
+  /** The seat's label. */
+  seat: string;
+};
+
 /** A page of a catalogue. */
 export type Catalogue = {
   /** Whether the caller is staff of the sale. */
@@ -697,9 +715,9 @@ export type Challenge = {
 export type ChangeAccount = {
   /** A passkey to add. */
   add_passkey?: NewPasskey | null;
-  /** The code that `request_code` sent to the new email address or phone number. */
+  /** The code that `request_code` sent to the new email address or phone number. For `login`: to the account's email address. */
   code?: string | null;
-  /** A new login name. An empty string removes it. */
+  /** A new login name. An empty string removes it. It needs `code` if `gateway.identity.login_change_needs_code` is set. */
   login?: string | null;
   /** A new email address; needs `code`. The old address is notified. */
   mail?: string | null;
@@ -1128,10 +1146,12 @@ export type Correction = {
   reason?: string;
   /** The ID of the sale. */
   sale_id: string;
+  /** For `similar_account`: the others whom the bidder resembles. */
+  similar?: Array<SimilarAccount>;
 };
 
-/** The subject of a correction. "lot": Fields of a lot were changed. "offer": A passed lot was offered to its best bidder. "postponement": The sale was postponed. "issuer": The issuer or the tax note of invoices was changed. "bank": The auction house's bank account was changed. "consignor": A consignor's commission or bank account was changed. "exemption": A bidder's tax exemption was changed. "invoice": An invoice was replaced. "due_date": An invoice's due date was moved. "payment": A payment or a refund was recorded. "buyer": A sold lot was given to another buyer. "after_sale": An unsold lot was sold after its bidding. "below_reserve": The clerk sold a lot below its reserve. "written_bid": A written bid on a lot was entered. "bid_withdrawal": The staff withdrew a bid on a lot. "paddle_number": A paddle was registered under a chosen number. "early_invoice": An invoice was issued on request, before the sale's end. "credit": Lots were taken off an invoice. "payment_reversal": An invoice's recorded payment or refund was reversed. "deposit_reversal": A deposit was taken off an invoice. "note_reversal": The note of an invoice's handover or dispute was removed. "repayment": A consignor repaid a debt. "payout_reversal": A consignor's payout or repayment was reversed. "cancellation": The sale was cancelled. */
-export type CorrectionKind = "lot" | "offer" | "postponement" | "issuer" | "bank" | "consignor" | "exemption" | "invoice" | "due_date" | "payment" | "buyer" | "after_sale" | "below_reserve" | "written_bid" | "bid_withdrawal" | "paddle_number" | "early_invoice" | "credit" | "payment_reversal" | "deposit_reversal" | "note_reversal" | "repayment" | "payout_reversal" | "cancellation";
+/** The subject of a correction. "lot": Fields of a lot were changed. "offer": A passed lot was offered to its best bidder. "postponement": The sale was postponed. "issuer": The issuer or the tax note of invoices was changed. "bank": The auction house's bank account was changed. "consignor": A consignor's commission or bank account was changed. "exemption": A bidder's tax exemption was changed. "invoice": An invoice was replaced. "due_date": An invoice's due date was moved. "payment": A payment or a refund was recorded. "buyer": A sold lot was given to another buyer. "after_sale": An unsold lot was sold after its bidding. "below_reserve": The clerk sold a lot below its reserve. "written_bid": A written bid on a lot was entered. "bid_withdrawal": The staff withdrew a bid on a lot. "paddle_number": A paddle was registered under a chosen number. "early_invoice": An invoice was issued on request, before the sale's end. "credit": Lots were taken off an invoice. "payment_reversal": An invoice's recorded payment or refund was reversed. "deposit_reversal": A deposit was taken off an invoice. "note_reversal": The note of an invoice's handover or dispute was removed. "repayment": A consignor repaid a debt. "payout_reversal": A consignor's payout or repayment was reversed. "cancellation": The sale was cancelled. "similar_account": A bidder registered with the mailbox or the billing details of somebody else. `by` made the registration. */
+export type CorrectionKind = "lot" | "offer" | "postponement" | "issuer" | "bank" | "consignor" | "exemption" | "invoice" | "due_date" | "payment" | "buyer" | "after_sale" | "below_reserve" | "written_bid" | "bid_withdrawal" | "paddle_number" | "early_invoice" | "credit" | "payment_reversal" | "deposit_reversal" | "note_reversal" | "repayment" | "payout_reversal" | "cancellation" | "similar_account";
 
 /** List a sale's latest corrections, as its staff. SQL has all of them. */
 export type CorrectionsQuery = {
@@ -1213,6 +1233,12 @@ export type Deed = {
 
 /** The kind of action in an event's activity log. */
 export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled" | "part_refunded" | "invoice_corrected" | "published" | "unpublished" | "refund_reopened" | "buyers_removed";
+
+/** Delete a draft, or an event that has no order and no hold. Its history stays in the audit trail. Cancel any other event instead. */
+export type DeleteEvent = {
+  /** The ID of the event. */
+  event_id: string;
+};
 
 /** The status of a deposit. "not_needed": The sale requires no deposit, or none from this bidder. "asked": The deposit has been requested from the wallet. "paying": The bidder has to pay on the provider's page. "in_wallet": The deposit is held in the wallet. "on_card": The deposit is held on a card. "charged": The deposit was charged, and will be refunded. "failed": The balance was too low, the card was declined, or the bidder did not pay. "returned": The deposit was released, or is being refunded. "forfeited": The auction house keeps all or part of the deposit for an unpaid invoice. "applied": The deposit was counted towards an invoice, and any rest was returned. */
 export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited" | "applied";
@@ -1406,6 +1432,8 @@ export type EditEvent = {
   off_sale_at?: string | null;
   /** When the on-sale starts. */
   on_sale_at?: string | null;
+  /** The time to pay, from the opening of a basket's first payment page: 5 to 60 minutes. With 0, the default, it ends five minutes after the hold would have. */
+  pay_minutes?: number | null;
   /** Replaces all prices by date. */
   phases?: Array<PricePhase> | null;
   /** Opens or closes the on-sale now, or has it wait to be opened, instead of setting a time; or restores the default end. */
@@ -1557,6 +1585,12 @@ export type EventDeed = {
   note?: string;
   /** The number of seats or tickets affected. */
   seats?: number;
+};
+
+/** The event is deleted. */
+export type EventDeleted = {
+  /** The ID of the event. */
+  event_id: string;
 };
 
 /** An event's revenue, sales and check-ins. */
@@ -1790,6 +1824,8 @@ export type FoundLot = {
   lot?: number;
   /** The number of typos tolerated in this match. */
   mistakes?: number;
+  /** The number of search words that are not in the title. */
+  not_in_title?: number;
   /** The ID of the lot's first picture. */
   picture?: string;
   /** The lot's location. */
@@ -2352,12 +2388,16 @@ export type LogIn = {
   consent?: string | null;
   /** The `device` token from an earlier login. Strangers' wrong passwords do not throttle a known device. */
   device?: string | null;
+  /** With `surname`, instead of `name`. Like the next three fields, it is ignored if the account exists. */
+  first_name?: string | null;
   /** This device's label in the list of sessions. */
   label?: string | null;
   /** The language of emails. Ignored if the user has already chosen one. */
   language?: string | null;
   /** The text after `#link=` in the email that `request_code` sent. */
   link?: string | null;
+  /** A login name for the new account. The rejection `taken` leaves the code valid. */
+  login?: string | null;
   /** The user's name. Ignored if they already have one. */
   name?: string | null;
   /** A new password; needs a code or link from an email. All other sessions end. */
@@ -2366,10 +2406,14 @@ export type LogIn = {
   passkey?: ShownPasskey | null;
   /** The account's password. */
   password?: string | null;
+  /** A phone number with its country code. It is unconfirmed until `change_account` gets its code. */
+  phone?: string | null;
   /** Log in to the account that is linked to the identity provider's token in this request. */
   provider?: boolean;
   /** After `second_factor_needed`: a code of the authenticator app, or a recovery code. Send the other fields again. */
   second_factor?: string | null;
+  /** The user's surname. */
+  surname?: string | null;
   /** An email address, a phone number or a login name. */
   who?: string | null;
 };
@@ -2563,7 +2607,7 @@ export type LotNow = {
   why?: PriceReason;
 };
 
-/** The sort order of lots. In every order, exact matches come first. "end": Soonest end first; for ended lots, latest end first. "cheapest": Lowest price first. "dearest": Highest price first. */
+/** The sort order of lots. In every order, exact matches come first, and among them matches in the title. "end": Soonest end first; for ended lots, latest end first. "cheapest": Lowest price first. "dearest": Highest price first. */
 export type LotOrder = "end" | "cheapest" | "dearest";
 
 /** A lot with its description and bidding history. */
@@ -2657,8 +2701,8 @@ export type LotsSet = {
   lots: Array<number>;
 };
 
-/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. "lot_changed": The description of a lot on which the recipient has a bid was changed. "lot_end_moved": The end of a lot on which the recipient has a bid was moved. "sale_postponed": A sale was postponed. "reserve_met": A reserve was lowered, so the recipient's leading bid now meets it. "passed_lot_offer": A lot that did not reach its reserve is offered to the recipient. "payment_received": The auction house has received part of an invoice. "due_date_moved": An invoice's due date was moved. "bank_account_changed": The bank account for an open invoice was changed. "invoice_corrected": The auction house replaced a paid invoice. "sale_results": A sale has ended; the email lists the results of the recipient's lots. "consignment_changed": The terms of the recipient's consignment were corrected. "statement_issued": A seller's statement was issued. "seller_paid": The auction house has paid the recipient. "lot_awarded": The auction house has recorded the recipient as a lot's buyer. "lot_revoked": A lot is no longer sold to the recipient: it was reopened, or its buyer was corrected. "bid_entered": The auction house has entered a written bid for the recipient. "bid_cancelled": The auction house has undone or withdrawn a bid of the recipient. "lot_result_changed": The result of a lot that the recipient sells has changed. "payment_reversed": A payment no longer counts towards the recipient's invoice. "payout_corrected": A repayment or a reversal was booked on the recipient's account as a seller. "payment_expired": The time to pay for an order is over, and its seats are on sale again. */
-export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected" | "lot_changed" | "lot_end_moved" | "sale_postponed" | "reserve_met" | "passed_lot_offer" | "payment_received" | "due_date_moved" | "bank_account_changed" | "invoice_corrected" | "sale_results" | "consignment_changed" | "statement_issued" | "seller_paid" | "lot_awarded" | "lot_revoked" | "bid_entered" | "bid_cancelled" | "lot_result_changed" | "payment_reversed" | "payout_corrected" | "payment_expired";
+/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. "lot_changed": The description of a lot on which the recipient has a bid was changed. "lot_end_moved": The end of a lot on which the recipient has a bid was moved. "sale_postponed": A sale was postponed. "reserve_met": A reserve was lowered, so the recipient's leading bid now meets it. "passed_lot_offer": A lot that did not reach its reserve is offered to the recipient. "payment_received": The auction house has received part of an invoice. "due_date_moved": An invoice's due date was moved. "bank_account_changed": The bank account for an open invoice was changed. "invoice_corrected": The auction house replaced a paid invoice. "sale_results": A sale has ended; the email lists the results of the recipient's lots. "consignment_changed": The terms of the recipient's consignment were corrected. "statement_issued": A seller's statement was issued. "seller_paid": The auction house has paid the recipient. "lot_awarded": The auction house has recorded the recipient as a lot's buyer. "lot_revoked": A lot is no longer sold to the recipient: it was reopened, or its buyer was corrected. "bid_entered": The auction house has entered a written bid for the recipient. "bid_cancelled": The auction house has undone or withdrawn a bid of the recipient. "lot_result_changed": The result of a lot that the recipient sells has changed. "payment_reversed": A payment no longer counts towards the recipient's invoice. "payout_corrected": A repayment or a reversal was booked on the recipient's account as a seller. "payment_expired": The time to pay for an order is over, and its seats are on sale again. "refund_failed": A refund for an event of the recipient has failed, and needs the staff. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected" | "lot_changed" | "lot_end_moved" | "sale_postponed" | "reserve_met" | "passed_lot_offer" | "payment_received" | "due_date_moved" | "bank_account_changed" | "invoice_corrected" | "sale_results" | "consignment_changed" | "statement_issued" | "seller_paid" | "lot_awarded" | "lot_revoked" | "bid_entered" | "bid_cancelled" | "lot_result_changed" | "payment_reversed" | "payout_corrected" | "payment_expired" | "refund_failed";
 
 /** The kinds of goods under the margin scheme (article 226 (14) of the EU VAT directive). "second_hand": Second-hand goods. "works_of_art": Works of art. "antiques": Collector's items and antiques. */
 export type MarginGoods = "second_hand" | "works_of_art" | "antiques";
@@ -2752,6 +2796,14 @@ export type Moved = {
 /** The reason for a movement of money. "sent": Sent to another user. "received": Received from another user. "returned": A transfer could not be received, and was returned. "topped_up": Paid in. "withdrawal_held": Reserved for a withdrawal. "withdrawn": Paid out. "withdrawal_returned": A withdrawal failed, and the money was released. "exchanged": Exchanged for another currency. "tickets_held": Reserved for tickets. "tickets_released": Released because the tickets did not need it. "tickets_bought": Paid for tickets. "tickets_refunded": Refunded for returned tickets or a cancelled event. "gift_held": Reserved for a gift that is waiting to be accepted. "gift_released": Released because the gift was not accepted. "deposit_held": Reserved as the deposit for a sale, or as its promoter's budget. "deposit_released": A deposit or budget that is no longer needed was released. "deposit_taken": Taken by a sale for an unpaid invoice, or for doubled bids. "invoice_paid": Paid for an invoice. "sale_refunded": Refunded by a sale. "proceeds": A seller's proceeds from lots. "proceeds_reversed": A seller's proceeds were reversed, because the lot was taken back from its buyer. "sale_charged": Between the operator's accounts: a payment for a sale arrived at the provider. "sale_earned": Between the operator's accounts: the operator's share of a sale, or its reversal. "payment_recorded": Between the operator's accounts: the staff of a sale recorded a payment or a refund. "seller_paid": Between the operator's accounts: the staff of a sale paid a seller. "debt_set_off": Proceeds were set off against the seller's debt for lots that were taken back. "withdrawal_recorded": Paid out by hand. `with` is the manager, and `note` the payment method. "withdrawal_reversed": Such a record was a mistake, and was reversed. */
 export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released" | "deposit_held" | "deposit_released" | "deposit_taken" | "invoice_paid" | "sale_refunded" | "proceeds" | "proceeds_reversed" | "sale_charged" | "sale_earned" | "payment_recorded" | "seller_paid" | "debt_set_off" | "withdrawal_recorded" | "withdrawal_reversed";
 
+/** A name as it was given at registration. */
+export type NameParts = {
+  /** The first name. */
+  first_name: string;
+  /** The surname. */
+  surname: string;
+};
+
 /** A user with the name from their profile. */
 export type NamedUser = {
   /** The user's name. */
@@ -2825,6 +2877,8 @@ export type NewEvent = {
   on_sale_at?: string | null;
   /** Whether ticket sales wait until `edit_event` opens them, instead of `on_sale_at`. */
   opens_by_hand?: boolean;
+  /** The time to pay, from the opening of a basket's first payment page: 5 to 60 minutes. With 0, the default, it ends five minutes after the hold would have. */
+  pay_minutes?: number | null;
   /** Prices by date. */
   phases?: Array<PricePhase> | null;
   sections: Array<{
@@ -2979,6 +3033,8 @@ export type NewPayout = {
   amount: Money;
   /** The consignor's code. */
   code: string;
+  /** With `is_reversal`: the mistaken booking. Defaults to one of that method and amount: the caller's own, or else the latest. */
+  reverses?: BookingId | null;
 };
 
 /** A waiting room. */
@@ -3408,6 +3464,8 @@ export type OwnNews = {
 
 /** A user's orders. */
 export type OwnOrders = {
+  /** The tickets of those orders that were returned or cancelled. */
+  cancelled_tickets?: Array<CancelledTicket>;
   /** The user's orders, newest first. */
   orders: Array<Order>;
 };
@@ -3566,6 +3624,8 @@ export type PaddleLine = {
   paddle: Paddle;
   /** The bidder's reputation index when they last registered, from 0 to 100. */
   reputation?: number;
+  /** Others with the bidder's mailbox or billing details. */
+  similar?: Array<SimilarAccount>;
   /** The number of won lots that `invoice_paddle` would invoice. */
   uninvoiced?: number;
   /** The part of the limit that is used by lots that the bidder leads or has won. */
@@ -3585,6 +3645,9 @@ export type PaidBy = "online" | "cash" | "terminal";
 
 /** The payment that completed an invoice. "wallet": The buyer's wallet. "provider": A card or another method on the payment provider's page. "deposit": The buyer's deposit. "recorded": A payment that the staff recorded. The invoice's page has its method. */
 export type PaidWith = "wallet" | "provider" | "deposit" | "recorded";
+
+/** The part that somebody has in a sale. "staff": The host, a member of the staff, or the issuer of the invoices. "seller": A seller or a consignor. "bidder": The holder of another paddle. */
+export type PartInSale = "staff" | "seller" | "bidder";
 
 /** The issuer or recipient of an invoice. */
 export type Party = {
@@ -3724,10 +3787,14 @@ export type Person = {
   muted_push?: Array<Subject>;
   /** The name printed on tickets. */
   name?: string;
+  /** The first name and the surname from the registration, until the name is changed. */
+  name_parts?: NameParts;
   /** A new email address that is not confirmed yet. */
   new_mail?: string;
   /** Orders bought under a name other than the current one. Their tickets keep that name. */
   ticket_names?: Array<TicketName>;
+  /** The phone number from the registration, until `change_account` confirms, replaces or removes it. It cannot log in. */
+  unconfirmed_phone?: string;
 };
 
 /** The result of a profile or account command. */
@@ -4208,6 +4275,8 @@ export type RecordPayment = {
   number: number;
   /** The bank's reference or the receipt's number. Visible only to the buyer and the staff. */
   reference?: string | null;
+  /** With `is_reversal`: the mistaken booking. Defaults to one of that method and amount: the caller's own, or else the latest. */
+  reverses?: BookingId | null;
   /** The ID of the sale. */
   sale_id: string;
 };
@@ -4220,6 +4289,8 @@ export type RecordWithdrawal = {
   method: PaymentMethod;
   /** The amount paid out. */
   money: Money;
+  /** With `is_reversal`: the `movement_id` of the mistaken record, one of the wallet's last twenty. Defaults to one of that method and amount: the caller's own, or else the latest. */
+  reverses?: string | null;
   /** The wallet's owner, who may be erased. */
   user: string;
 };
@@ -4240,6 +4311,8 @@ export type RecordedPayment = {
   method: PaymentMethod;
   /** The bank's reference or the receipt's number. */
   reference?: string;
+  /** For a counter-entry: the booking that it cancels. Absent below feature level 37. */
+  reverses?: BookingId;
 };
 
 /** Write the hash of a finished recording file to the audit trail. `grid video` sends it, as a manager. */
@@ -4318,8 +4391,8 @@ export type RefundBooking = {
   method: PaymentMethod;
 };
 
-/** Further details of a refund's status. "with_bank": Under way: the buyer's bank is processing the refund, which may take days. "no_funds": Under way: the operator's balance at the provider is too low. The refund is retried every hour. "came_back": Failed: the buyer's bank returned the refund. "elsewhere": Sent: issued on the payment provider's own site, not by the grid. "disputed": Sent: the buyer's bank charged the money back. "by_hand": Sent: the staff paid the buyer by other means. "to_wallet": The refund goes into the buyer's wallet. "at_counter": Failed: the order was paid at the counter, and must be refunded there. */
-export type RefundDetail = "with_bank" | "no_funds" | "came_back" | "elsewhere" | "disputed" | "by_hand" | "to_wallet" | "at_counter";
+/** Further details of a refund's status. "with_bank": Under way: the buyer's bank is processing the refund, which may take days. "no_funds": Under way: the operator's balance at the provider is too low. The refund is retried every hour. "came_back": Failed: the buyer's bank returned the refund. "elsewhere": Sent: issued on the payment provider's own site, not by the grid. "disputed": Sent: the buyer's bank charged the money back. "by_hand": Sent: the staff paid the buyer by other means. "to_wallet": The refund goes into the buyer's wallet. "at_counter": Failed: the order was paid at the counter, and must be refunded there. "retrying": Under way: the provider rejected the refund for a reason that may pass. It is retried every hour, three times. */
+export type RefundDetail = "with_bank" | "no_funds" | "came_back" | "elsewhere" | "disputed" | "by_hand" | "to_wallet" | "at_counter" | "retrying";
 
 /** The refund for a ticket that is returned by a deadline. */
 export type RefundOffer = {
@@ -5075,10 +5148,12 @@ export type SetDueDate = {
   sale_id: string;
 };
 
-/** Exempt a bidder from tax, or end the exemption. Their open invoices are replaced. */
+/** Exempt a bidder from tax, or end the exemption. Their open invoices are replaced. If none is open after the sale's end, their paid invoices are replaced, and the tax is refunded the way it was paid. */
 export type SetExemption = {
   /** The reason for the exemption. Omit it to tax the bidder again. */
   exemption?: Exemption | null;
+  /** Changes only this paid invoice of the bidder. */
+  number?: number | null;
   /** The paddle's number. */
   paddle: number;
   /** The ID of the sale. */
@@ -5281,6 +5356,9 @@ export type SharedCodeUse = {
   limit_at?: string;
 };
 
+/** The detail that two accounts have in common. "mailbox": Their email addresses differ only in a `+tag` or in spelling. "billing": Their names and postal addresses are the same. */
+export type SharedDetail = "mailbox" | "billing";
+
 /** The public view of an event. */
 export type Show = {
   /** The content of the event's page. */
@@ -5414,6 +5492,8 @@ export type ShowTerms = {
   closed_by_hand?: boolean;
   /** Whether every buyer needs a confirmed email address. */
   confirmed_buyers?: boolean;
+  /** Whether the event is deleted. Only SQL has the terms of such an event. */
+  deleted?: boolean;
   /** Whether the event is an unpublished draft, which only its host and staff see. */
   draft?: boolean;
   /** The ID of the event. */
@@ -5426,6 +5506,8 @@ export type ShowTerms = {
   off_sale_at?: string;
   /** Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder. */
   opens_by_hand?: boolean;
+  /** The time to pay, from the opening of a basket's first payment page: 5 to 60 minutes. With 0, the default, it ends five minutes after the hold would have. */
+  pay_minutes?: number;
   /** Prices by date. */
   phases: Array<PricePhase>;
   /** The operator's fee and commission. */
@@ -5482,6 +5564,20 @@ export type SilentBid = {
   promoter?: Money;
 };
 
+/** Another account, a consignor or the issuer, who shares a detail with a bidder. That is a reason to look, and no proof. */
+export type SimilarAccount = {
+  /** The other's unpaid invoices, withdrawn bids and disputed payments, when the bidder registered. */
+  faults?: number;
+  /** The number of the other's paddle or consignor account. */
+  number?: number;
+  /** The other's part in this sale, if they have one. */
+  part?: PartInSale;
+  /** The detail that they share. */
+  shares: SharedDetail;
+  /** The other user's ID. Absent for the issuer, and for a consignor without an account. */
+  user?: string;
+};
+
 /** The rule that extends an auction. */
 export type SoftClose = {
   extend_s: number;
@@ -5509,6 +5605,31 @@ export type SpaceBatch = {
   space: string;
 };
 
+export type SpaceCount = {
+  /** The start of the keys. */
+  prefix?: string | null;
+  /** The space's name. */
+  space: string;
+  /** Conditions on indexed fields, as in a query. */
+  where?: unknown;
+};
+
+/** The matching entries that have not expired. */
+export type SpaceCounts = {
+  /** Jobs that have used up their attempts. */
+  dead: number;
+  /** These wait for the end of a delay. */
+  delayed: number;
+  /** The sum of the other fields. */
+  entries: number;
+  /** Jobs that are being worked on, and locks. */
+  leased: number;
+  /** Entries of the kind `result`. */
+  results: number;
+  /** Any take can get these. */
+  waiting: number;
+};
+
 export type SpaceDelete = {
   /** The version that the entry must have. */
   if_version?: number | null;
@@ -5524,13 +5645,21 @@ export type SpaceDeleted = {
 
 /** An entry of a space. */
 export type SpaceEntry = {
-  /** How often it was leased. */
+  /** How often it was leased since it was written as a new job. */
   deliveries?: number;
+  /** The error of the last one. */
+  error?: string;
   /** From this time on, the entry is absent. */
   expires_at?: string;
+  /** The job's failed attempts. */
+  failures?: number;
   key: string;
+  /** `result`, `dead`, or `lock` for a lock without a value. Absent for all other entries. */
+  kind?: string;
   /** Until this time, it is leased or delayed, and cannot be taken. */
   leased_until?: string;
+  /** True until its taker renews the lease, which starts the attempt. */
+  tentative?: boolean;
   /** Any JSON. */
   value: unknown;
   /** Rises with each write, take and release; after a restore, only if the clock is past the last write. It is below 2^53. */
@@ -5556,12 +5685,16 @@ export type SpaceIncrement = {
   ttl_ms?: number | null;
 };
 
+/** The kinds that a write can give an entry. "result": Only a take that names its key gets it, so no worker mistakes it for a job. "dead": No take gets it until it is retried. */
+export type SpaceKind = "result" | "dead";
+
 /** The result of a renewal or a release. */
 export type SpaceLease = {
   /** The length of a renewed lease that is shorter than requested, because the entry expires. In a batch, 0 means that it has ended. */
   lease_ms?: number;
   /** After a release: the end of the delay, if there is one. */
   leased_until?: string;
+  /** 0 after the release of a lock without a value. */
   version: number;
 };
 
@@ -5572,13 +5705,15 @@ export type SpaceLeaseEnd = {
   version: number;
 };
 
-/** An operation, with the fields of the call of that name. A check only tests `if_version`. */
+/** An operation, with the fields of the call of that name. A check only tests `if_version`, and a retry revives a dead job. */
 export type SpaceOperation = {
   by?: number | null;
   delay_ms?: number | null;
+  error?: string | null;
   field?: string | null;
   if_version?: number | null;
   key: string;
+  kind?: SpaceKind | null;
   lease_ms?: number | null;
   op: SpaceOperationKind;
   /** For a patch. */
@@ -5589,7 +5724,7 @@ export type SpaceOperation = {
   version?: number | null;
 };
 
-export type SpaceOperationKind = "write" | "delete" | "patch" | "increment" | "check" | "ack" | "renew" | "release";
+export type SpaceOperationKind = "write" | "delete" | "patch" | "increment" | "check" | "ack" | "renew" | "release" | "touch" | "retry";
 
 /** A page of a space's entries. */
 export type SpacePage = {
@@ -5627,6 +5762,8 @@ export type SpaceQuery = {
   reverse?: boolean | null;
   /** The space's name. */
   space: string;
+  /** Selects only the entries in this state. */
+  state?: SpaceState | null;
   /** For each indexed field a value, or a range with `gt`, `gte`, `lt` or `lte`. In a URL it is JSON text. */
   where?: unknown;
 };
@@ -5641,10 +5778,14 @@ export type SpaceRead = {
 };
 
 export type SpaceRelease = {
-  /** How long the entry cannot be taken. */
+  /** How long the entry cannot be taken. After an `error`, the default doubles from 1 to 256 seconds. */
   delay_ms?: number | null;
+  /** Counts a failed attempt. The entry keeps the first 1,024 bytes of this text. */
+  error?: string | null;
   key: string;
   space: string;
+  /** Says that the entry was taken as a lock, and had no value. Only grids below feature level 38 need it to delete the entry. */
+  unlock?: boolean | null;
   /** The version from the take, or from the holder's latest write. */
   version: number;
 };
@@ -5659,7 +5800,10 @@ export type SpaceRenewal = {
 };
 
 /** The result of one of several operations. That of a check is empty. */
-export type SpaceResult = SpaceWritten | SpaceDeleted | SpaceLease | {
+export type SpaceResult = SpaceWritten | SpaceDeleted | SpaceLease | SpaceTouched | {
+  /** False unless the entry was a dead job. */
+  retried: boolean;
+} | {
 };
 
 export type SpaceResults = {
@@ -5667,8 +5811,11 @@ export type SpaceResults = {
   results: Array<SpaceResult>;
 };
 
+/** The state of an entry, as in the reply of `space_count`. */
+export type SpaceState = "waiting" | "delayed" | "leased" | "dead" | "result";
+
 export type SpaceTake = {
-  /** For a lock, with `key` and `lease_ms`: an absent entry is created as null, without an expiry. Needs the right to write. */
+  /** For a lock, with `key` and `lease_ms`: an absent entry exists as null until the lease ends. Needs the right to write. */
   create?: boolean | null;
   /** Takes one of the keys that begin with `{group}`. */
   group?: string | null;
@@ -5679,11 +5826,29 @@ export type SpaceTake = {
   /** The start of the keys. */
   prefix?: string | null;
   space: string;
+  /** For a worker that renews a `tentative` entry before it starts the job. A delivery that never arrives is then no attempt. */
+  tentative?: boolean | null;
   /** How long to wait for an entry: 0 (the default) to 60000. */
   wait_ms?: number | null;
   /** Conditions on indexed fields, as in a query. */
   where?: {
 } | null;
+};
+
+export type SpaceTouch = {
+  /** The version that the entry must have. */
+  if_version?: number | null;
+  key: string;
+  space: string;
+  /** The lifetime from now, in place of the space's default. 0 means no expiry. Without either, the deadline stays. */
+  ttl_ms?: number | null;
+};
+
+/** The result of a touch. */
+export type SpaceTouched = {
+  expires_at?: string;
+  /** False if the entry is absent. */
+  touched: boolean;
 };
 
 export type SpaceWrite = {
@@ -5693,6 +5858,8 @@ export type SpaceWrite = {
   if_version?: number | null;
   /** The entry's key: 1 to 128 bytes. */
   key: string;
+  /** Keeps workers from taking the entry. */
+  kind?: SpaceKind | null;
   space: string;
   /** The lifetime, in place of the space's default. 0 means no expiry. */
   ttl_ms?: number | null;
@@ -6464,6 +6631,7 @@ export interface Calls {
 }; answer: WaitingRoom };
   credit_invoice: { sent: CreditInvoice; answer: InvoiceStatus };
   decide_objection: { sent: DecideObjection; answer: Mark };
+  delete_event: { sent: DeleteEvent; answer: EventDeleted };
   desk: { sent: AskDesk; answer: DeskNow };
   desk_figures: { sent: AskFigures; answer: DeskFigures };
   desk_requests: { sent: AskRequests; answer: RequestLines };
@@ -6723,6 +6891,7 @@ export interface Calls {
   signals: { sent: AskSignals; answer: DeskSignals };
   space_ack: { sent: SpaceLeaseEnd; answer: SpaceDeleted };
   space_batch: { sent: SpaceBatch; answer: SpaceResults };
+  space_count: { sent: SpaceCount; answer: SpaceCounts };
   space_delete: { sent: SpaceDelete; answer: SpaceDeleted };
   space_increment: { sent: SpaceIncrement; answer: SpaceWritten };
   space_patch: { sent: SpacePatch; answer: SpaceWritten };
@@ -6731,6 +6900,7 @@ export interface Calls {
   space_release: { sent: SpaceRelease; answer: SpaceLease };
   space_renew: { sent: SpaceRenewal; answer: SpaceLease };
   space_take: { sent: SpaceTake; answer: SpaceFound };
+  space_touch: { sent: SpaceTouch; answer: SpaceTouched };
   space_write: { sent: SpaceWrite; answer: SpaceWritten };
   staff: { sent: undefined; answer: StaffList };
   start_auction: { sent: {

@@ -35,7 +35,7 @@ const SLOTS = 4_096;
 /** A direct connection counts its own message IDs from here, above those of the calls. */
 const FIRST_DIRECT_ID = 2 ** 48;
 /** Takes are left out, because they may wait, and an abandoned one is released when its answer arrives. */
-const ROUTABLE = /^(unit_(command|query)$|space_(?!take|query))/;
+const ROUTABLE = /^(unit_(command|query)$|space_(?!take|query|count))/;
 
 const pause = (/** @type {number} */ ms) => sleep(ms, undefined, { ref: false });
 

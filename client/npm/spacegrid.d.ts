@@ -36,8 +36,8 @@ export interface Detail {
   total?: Money;
   /** The number of seats for which a code is still valid. */
   left?: number;
-  /** The current version, after a concurrent edit. */
-  version?: number;
+  /** After a concurrent edit: the current version, a number. With `consent_needed`: the terms' version, a string. */
+  version?: any;
   /** The index of the operation that failed a space's batch. */
   operation?: number;
   /** The number of tickets that an edit of the hall affects. */
@@ -126,6 +126,8 @@ export function errorOf(code: string, message: string, more?: More): SpacegridEr
 
 /** Supplies the credentials for HTTP requests and for the WebSocket. */
 export interface Identity {
+  /** Whether a rejected token may be followed by a valid one. A worker then keeps trying. */
+  canRenew?: boolean;
   headers(): Promise<Record<string, string>>;
   /** Query parameters for the WebSocket URL. Called again for each connection. */
   query(baseUrl: string, timeoutMs?: number): Promise<Record<string, string>>;
@@ -138,6 +140,8 @@ export function newKey(): string;
 export interface SpacegridOptions {
   /** The gateway's URL, such as `http://127.0.0.1:7700`, or several that are tried in turn. In a browser it defaults to the page's origin. */
   url?: string | string[];
+  /** Names the grid and those restored from it, as `/health?lineage` does. With several URLs, it defaults to the first that the client meets. */
+  lineage?: string;
   identity?: Identity;
   /** The deadline for requests that do not set their own. Defaults to 15 s. */
   deadlineMs?: number;
@@ -488,6 +492,8 @@ export interface Login {
   sends_mail?: boolean;
   /** Whether events can ask buyers to confirm an email address. */
   limits_buyers?: boolean;
+  /** The grid's feature level. Absent up to 1.0.0. */
+  feature_level?: number;
   /** The supported phone wallet formats, as paths below `/v1/me/tickets/{ticket_id}/`. */
   passes?: ("pkpass" | "google-wallet")[];
   /** Wallet features that are disabled on this grid. */

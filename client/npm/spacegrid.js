@@ -259,6 +259,7 @@ export function bearer(token, fetchFunction = (...all) => fetch(...all)) {
   const headers = async () => ({ Authorization: `Bearer ${typeof token === "string" ? token : await token()}` });
   return {
     headers,
+    canRenew: typeof token !== "string",
     // A browser cannot set headers on a WebSocket: it shows a ticket that is good for one connection.
     query: async (baseUrl, timeoutMs = CONNECT_TIMEOUT_MS) => {
       const response = await fetchFunction(`${baseUrl}/v1/ws-tickets`, { method: "POST", headers: await headers(), signal: AbortSignal.timeout?.(timeoutMs) });
@@ -527,6 +528,8 @@ export class Spacegrid {
     if (!this.url) {
       throw new TypeError("`url` is needed: the gateway's address, such as http://127.0.0.1:7700");
     }
+    /** The grid and its successors. A gateway of another lineage answers `unavailable`. @type {string | undefined} */
+    this._lineage = options.lineage;
     /** Set by node.js. @type {{send(waiting: Waiting): void} | null} */
     this._router = null;
     /** For spaces.js. */
@@ -1154,6 +1157,9 @@ export class Spacegrid {
       const { url } = this;
       this._socketUrl = url;
       const query = new URLSearchParams(await this.identity.query(url, this._patience.connectTimeoutMs));
+      if (this._lineage) {
+        query.set("lineage", this._lineage);
+      }
       const text = query.toString();
       const address = `${url.replace(/^http/, "ws")}/v1/ws${text ? `?${text}` : ""}`;
       socket = new this._WebSocket(address, [SUBPROTOCOL]);
@@ -1266,6 +1272,13 @@ export class Spacegrid {
     this._send({ type: "ping", id: this._pingId });
   }
 
+  /** A client with several addresses keeps to the first lineage that it meets. @param {string | null | undefined} lineage */
+  _keepLineage(lineage) {
+    if (lineage && this._urls.length > 1) {
+      this._lineage ??= lineage;
+    }
+  }
+
   /** Reads the server's clock. @param {number} timestamp @param {number} roundTripMs */
   _readClock(timestamp, roundTripMs) {
     const lead = clockLeadMs();
@@ -1308,6 +1321,7 @@ export class Spacegrid {
       // A rate-limited ping is a sign of life too.
       if (message.type === "reply") {
         this._readClock(message.data.timestamp, this._heardAt - this._pingedAt);
+        this._keepLineage(message.data.lineage);
       }
       this._isInDoubt = false;
       this._tellLive();
@@ -1456,6 +1470,9 @@ export class Spacegrid {
       if (body !== undefined) {
         headers["Content-Type"] = "application/json";
       }
+      if (this._lineage || this._urls.length > 1) {
+        headers["Grid-Lineage"] = this._lineage ?? "any";
+      }
       const askedAt = performance.now();
       doubt.sent();
       const response = await this._fetch(url + path, {
@@ -1464,6 +1481,7 @@ export class Spacegrid {
         body: body === undefined ? undefined : stringifyExact(body),
         signal: control.signal,
       });
+      this._keepLineage(response.headers.get("Grid-Lineage"));
       const date = Date.parse(response.headers.get("Date") ?? "");
       const mayBeCached = /max-age=[1-9]/.test(response.headers.get("Cache-Control") ?? "");
       if (this._readings.length === 0 && date > 0 && !mayBeCached) {

@@ -12,9 +12,16 @@ export interface Entry<Value = any> {
   version: number;
   expires_at?: string;
   leased_until?: string;
-  /** How often the entry has been leased. */
+  /** How often the entry has been leased since it was written as a new job. */
   deliveries?: number;
+  /** The job's failed attempts, and the error of the last one. */
+  failures?: number;
+  error?: string;
+  /** A `lock` has no value yet. */
+  kind?: "result" | "dead" | "lock" | (string & {});
 }
+/** `entries` is the sum of the others. */
+export type Counts = Record<"entries" | "waiting" | "delayed" | "leased" | "dead" | "results", number>;
 /** An entry that `take` has returned, or its key and version. */
 export type Lease = Pick<Entry, "key" | "version" | "leased_until">;
 
@@ -49,14 +56,21 @@ export interface Delayed {
   delayMs?: number;
 }
 
+export interface SetAside {
+  /** Only a take of its key gets a `result`, and no take gets a `dead` job. */
+  kind?: "result" | "dead";
+}
+
 /** A merge patch (RFC 7396): objects are merged, `null` removes a field, and other values replace. */
 export type Patch<Value> = Value extends readonly unknown[] ? Value : Value extends object ? { [Field in keyof Value]?: Patch<Value[Field]> | null } : Value;
 
 export type Operation<Value = any> = { key: string } & (
-  | ({ op: "write"; value: Value } & Delayed & Conditional & Expiring)
+  | ({ op: "write"; value: Value } & SetAside & Delayed & Conditional & Expiring)
   | ({ op: "patch"; patch: Patch<Value> } & Conditional & Expiring)
   | ({ op: "delete" } & Conditional)
   | ({ op: "increment"; by: number | bigint; field?: string } & Expiring)
+  | ({ op: "touch" } & Conditional & Expiring)
+  | ({ op: "retry" } & Conditional)
   | { op: "check"; ifVersion: number }
   | { op: "ack" | "release"; version: number }
   | ({ op: "release"; version: number } & Delayed)
@@ -72,6 +86,7 @@ export interface Filter {
 }
 export interface Query extends Filter, Paging, CallOptions {
   reverse?: boolean;
+  state?: "waiting" | "delayed" | "leased" | "dead" | "result";
 }
 export interface Take extends Filter, CallOptions {
   key?: string;
@@ -86,7 +101,7 @@ export interface Take extends Filter, CallOptions {
 }
 
 /** A lock or job whose lease renews itself. `value` is that of the take. */
-export interface HeldLease<Value = any> extends Required<Pick<Entry<Value>, "key" | "value" | "deliveries">> {
+export interface HeldLease<Value = any> extends Required<Pick<Entry<Value>, "key" | "value" | "deliveries" | "failures">> {
   /** The fencing token. */
   readonly token: number;
   /** By this process's monotonic clock, so it is right even after the event loop was blocked. */
@@ -97,8 +112,12 @@ export interface HeldLease<Value = any> extends Required<Pick<Entry<Value>, "key
   check(): void;
   /** After another client's write it fails with `version_conflict`, and the lease goes on. */
   patch(patch: Patch<Value>): Promise<void>;
-  /** Finishes the job now, atomically with `results`, whose keys need the job's `{group}`. */
+  /**
+   * Finishes the job now, atomically with `results`, whose keys need the job's `{group}`.
+   * If that is rejected, the lease goes on. Unless the handler then finishes the job, it counts as failed.
+   */
   ack(results?: readonly Operation<Value>[]): Promise<void>;
+  /** Returns the entry now. It can be taken again after `delayMs`, or if that is rejected, as a failed job can. */
   release(options?: Delayed): Promise<void>;
 }
 export interface WorkOptions extends Filter {
@@ -114,7 +133,7 @@ export interface WorkOptions extends Filter {
 export interface Removal {
   /** May be unknown to the watcher. */
   key: string;
-  removed: "deleted" | "expired" | "taken" | "acknowledged" | "unmatched" | (string & {});
+  removed: "deleted" | "expired" | "evicted" | "taken" | "acknowledged" | "unmatched" | (string & {});
 }
 export interface Changes<Value = any> {
   /** A snapshot begins: forget all entries first. This can happen at any time. */
@@ -153,7 +172,7 @@ export class Space<Value = any> {
   /** Sends no request. */
   constructor(grid: Spacegrid, name: string);
   readonly name: string;
-  write(key: string, value: Value, options?: Delayed & Conditional & Expiring & CallOptions): Promise<Written>;
+  write(key: string, value: Value, options?: SetAside & Delayed & Conditional & Expiring & CallOptions): Promise<Written>;
   /** With `stale`, any replica answers, which may lag behind. */
   read(key: string, options?: { stale?: boolean } & CallOptions): Promise<Entry<Value> | null>;
   /** Returns whether the entry existed. */
@@ -162,8 +181,11 @@ export class Space<Value = any> {
   patch(key: string, patch: Patch<Value>, options?: Conditional & Expiring & CallOptions): Promise<Written>;
   /** Adds a number, by default 1, to the value or to the field at a dotted path. An absent entry or field starts at 0. */
   increment(key: string, by?: number | bigint, options?: { field?: string } & Conditional & Expiring & CallOptions): Promise<Incremented>;
+  /** Restarts the lifetime, by default the space's, and keeps value and version. Returns whether the entry exists. */
+  touch(key: string, options?: Conditional & Expiring & CallOptions): Promise<boolean>;
+  count(filter?: Filter & CallOptions): Promise<Counts>;
   /** Applies up to 128 operations in order, all or none. Their keys must begin with the same `{group}`. */
-  batch(operations: readonly Operation<Value>[], options?: CallOptions): Promise<Partial<Incremented & { deleted: boolean }>[]>;
+  batch(operations: readonly Operation<Value>[], options?: CallOptions): Promise<Partial<Incremented & Record<"deleted" | "touched" | "retried", boolean>>[]>;
   /** Reads one page. With `partial`, it leaves out the partitions that are down. */
   query(query?: Query & { partial?: boolean }): Promise<FoundPage<Entry<Value>>>;
   /** Yields every match, and fetches pages as they are needed. The deadline applies to each page. */
@@ -181,7 +203,7 @@ export class Space<Value = any> {
    * Fails with `deadline_exceeded` after `waitMs` (by default never), and with `lease_lost` after an action that lost the lock.
    */
   lock<Result>(key: string, action: (lock: HeldLease<Value>) => Result, options?: { leaseMs?: number; waitMs?: number; signal?: AbortSignal }): Promise<Awaited<Result>>;
-  /** Runs `handler` for one job after another, also across outages. A return acknowledges the job; after an exception it returns with backoff. */
+  /** Runs `handler` for one job after another, also across outages. A return acknowledges the job; after an exception it returns with backoff, or is dead. */
   work(handler: (job: HeldLease<Value>) => unknown, options?: WorkOptions): Promise<void>;
   /** Reports a snapshot, then each change. `from` is the `cursor` of an earlier watch with the same filter. */
   watch(filter: Filter & { from?: string | null }, handlers: WatchHandlers<Value>): Subscription;

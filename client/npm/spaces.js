@@ -18,13 +18,13 @@ import { Doubt, errorOf, newKey } from "./spacegrid.js";
  * @typedef {{cursor: string | null, isOpen: boolean, isCurrent: boolean, isLive: boolean, close: () => void}} Subscription
  * @typedef {{parseExact: (text: string, isFromSpace: boolean) => any, stringifyExact: (document: unknown) => string, checkNumbers: (input: unknown, integerBits: number) => void,
  *   backoffMs: (attempt: number) => number}} Helpers
- * @typedef {Spacegrid & {deadlineMs: number, _helpers: Helpers, _nextId: number, _socket: WebSocket | null, _pingId: string,
+ * @typedef {Spacegrid & {deadlineMs: number, identity: {canRenew?: boolean}, _helpers: Helpers, _nextId: number, _socket: WebSocket | null, _pingId: string,
  *   _router?: {route(type: string, data: object): {client: Client} | undefined} | null,
  *   _wake(): void, _ping(): void, _checkGateway(): void, _tellLive(): void, _emit(name: "error", error: Error): void,
  *   _subscribe(topic: object, handlers: object): Subscription, on(name: "_answer", listener: (answer: Answer) => void): void}} Client
  *   the client with the private parts that this module uses
  * @typedef {{id: number, space: string, type: string, key?: string, text: string, bytes: number, isWaiting: boolean, attempt: number,
- *   kind: "reads" | "writes" | "singles", queue?: Set<Call>, isSent?: boolean, doubt: Doubt, lastError?: SpacegridError, retry?: ReturnType<typeof setTimeout>,
+ *   kind: "reads" | "writes" | "singles" | "renewals", queue?: Set<Call>, isSent?: boolean, doubt: Doubt, lastError?: SpacegridError, retry?: ReturnType<typeof setTimeout>,
  *   finish: (error: SpacegridError | null, data?: unknown) => void}} Call
  */
 
@@ -35,6 +35,7 @@ const BATCH_ENVELOPE_BYTES = 64;
 const BATCH_CALLS_MAX = 32;
 /** At 64 a gateway stops reading, and would not answer pings. Waiting takes do not count. */
 const MESSAGES_IN_FLIGHT_MAX = 32;
+const RENEWALS_IN_FLIGHT_MAX = 48;
 /** Unfinished calls of one client; the next fails with `too_many_requests`. */
 const CALLS_MAX = 100_000;
 /** A gateway admits 2,000 messages a second. Near that rate, calls wait and form larger batches. */
@@ -52,8 +53,11 @@ const LEASE_MS = 30_000;
 /** Allows for clocks that run at different rates. */
 const TRUSTED_SHARE = 0.99;
 const RENEWALS_PER_LEASE = 3;
-const RETRY_DELAY_MS_MAX = 256_000;
+/** The grid keeps no more. */
+const ERROR_BYTES_MAX = 1_024;
 const OUTAGE_PAUSE_MS = 1_000;
+/** Beside the retryable errors, these do not end a worker. */
+const PASSING_CODES = ["deadline_exceeded", "quota_exceeded", "too_many_requests", "internal"];
 /** The routes for calls that are too long for a message. @type {Record<string, string | undefined>} */
 const PATHS = { space_write: "/v1/space-writes", space_patch: "/v1/space-patches", space_batch: "/v1/space-batches" };
 
@@ -72,6 +76,8 @@ class Batcher {
     this.writes = new Set();
     /** @type {Set<Call>} */
     this.singles = new Set();
+    /** They go ahead of all others. @type {Set<Call>} */
+    this.renewals = new Set();
     this.turn = 0;
     /** By message ID. @type {Map<unknown, Call[]>} */
     this.inFlight = new Map();
@@ -95,11 +101,12 @@ class Batcher {
   /** @param {string} type @param {{space: string, wait_ms?: number}} data @param {CallOptions} options @returns {Promise<any>} */
   async call(type, data, { deadlineMs = this.client.deadlineMs, signal, idempotencyKey }) {
     const { client } = this;
-    const key = type === "space_read" || type === "space_query" ? undefined : idempotencyKey ?? newKey();
+    const [isQuery, isRenewal] = [type === "space_query" || type === "space_count", type === "space_renew"];
+    const key = type === "space_read" || isQuery ? undefined : idempotencyKey ?? newKey();
     if (client.status === "closed" || signal?.aborted) {
       throw aborted(key);
     }
-    if (this.calls.size >= CALLS_MAX) {
+    if (this.calls.size >= CALLS_MAX && !isRenewal) {
       throw errorOf("too_many_requests", `${CALLS_MAX} calls are unfinished: await some before making more`, { key });
     }
     client._helpers.checkNumbers(data, ID_BITS);
@@ -118,8 +125,9 @@ class Batcher {
       }
       return client.post(path, client._helpers.parseExact(json, true), { key, deadlineMs: timeoutMs, signal });
     }
-    const batched = key === undefined ? "reads" : "writes";
-    const kind = waitMs > 0 || type === "space_query" ? "singles" : batched;
+    const command = isRenewal ? "renewals" : "writes";
+    const batched = key === undefined ? "reads" : command;
+    const kind = waitMs > 0 || isQuery ? "singles" : batched;
     const batcher = this.batcherFor(type, data);
     return new Promise((resolve, reject) => {
       /** @type {Call["finish"]} */
@@ -168,6 +176,9 @@ class Batcher {
 
   flush() {
     this.isScheduled = false;
+    while (this.client.status === "open" && this.inFlight.size < RENEWALS_IN_FLIGHT_MAX && this.renewals.size > 0) {
+      this.sendFrom(this.renewals);
+    }
     const queues = [this.reads, this.writes, this.singles];
     while (this.client.status === "open" && this.inFlight.size < MESSAGES_IN_FLIGHT_MAX && queues.some((queue) => queue.size > 0)) {
       const delayMs = this.pacedUntil - BURST_MS - performance.now();
@@ -259,8 +270,8 @@ class Batcher {
   /** Passes the unfinished calls of a lost direct connection to the main one. */
   handBack() {
     clearInterval(this.watchdog);
-    const calls = [...this.inFlight.values(), ...this.reads, ...this.writes].flat();
-    [this.inFlight, this.reads, this.writes].forEach((one) => one.clear());
+    const calls = [...this.inFlight.values(), ...this.reads, ...this.writes, ...this.renewals].flat();
+    [this.inFlight, this.reads, this.writes, this.renewals].forEach((one) => one.clear());
     calls.filter((call) => this.calls.has(call)).forEach((call) => this.main.enqueue(call));
   }
 
@@ -348,13 +359,15 @@ class RenewingLease {
     this.value = entry.value;
     this.token = entry.version;
     this.deliveries = entry.deliveries ?? 1;
+    this.failures = entry.failures ?? 0;
     this._space = space;
     this._entry = entry;
     this._leaseMs = leaseMs;
     this._until = 0;
     this._isFinished = false;
-    /** A lock without a value is deleted when it is released. */
-    this._isEmptyLock = false;
+    this._isLock = false;
+    /** The error of an `ack` or a `release` that has changed nothing. @type {unknown} */
+    this._rejection = undefined;
     /** The entry's version after the patches so far, which run in order. */
     this._version = Promise.resolve(entry.version);
     /** @type {ReturnType<typeof setTimeout>[]} */
@@ -366,19 +379,24 @@ class RenewingLease {
   }
 
   get isHeld() {
+    return !this._isFinished && this._isGranted;
+  }
+
+  get _isGranted() {
     return performance.now() < this._until;
   }
 
   check() {
-    if (!this.isHeld) {
+    if (!this._isGranted) {
       this._lose();
+    }
+    if (!this.isHeld) {
       throw leaseLost();
     }
   }
 
   /** @type {HeldLease["patch"]} */
   async patch(patch) {
-    this._isEmptyLock = false;
     const before = this._version;
     const written = before.then((ifVersion) => {
       this.check();
@@ -389,40 +407,40 @@ class RenewingLease {
   }
 
   /** @type {HeldLease["ack"]} */
-  async ack(results) {
-    this._finish();
-    await (results ? this._space.batch([{ op: "ack", key: this.key, version: this.token }, ...results]) : this._space.ack(this._entry));
+  ack(results) {
+    return this._end(() => (results ? this._space.batch([{ op: "ack", key: this.key, version: this.token }, ...results]) : this._space.ack(this._entry)));
   }
 
   /** @type {HeldLease["release"]} */
   async release(options) {
-    this._finish();
-    try {
-      await (this._isEmptyLock && !options?.delayMs ? this._unlock() : this._space.release(this._entry, options));
-    } catch (error) {
-      if (/** @type {SpacegridError} */ (error).code === "bad_request") {
-        // Without any delay, a worker would repeat the mistake in a tight loop. If this fails too, the lease lapses.
-        await this._space.release(this._entry, { delayMs: Math.min(this._retryDelayMs, this._leaseMs) }).catch(() => {});
+    await this._release({ unlock: (this._isLock && this.value === null) || undefined }, options).catch(async (error) => {
+      if (error.code === "bad_request") {
+        await this._release({ error: summaryOf(error) }).catch(() => {});
       }
       throw error;
-    }
+    });
   }
 
-  /** Deletes a lock that was taken without a value, unless it has been written since. */
-  async _unlock() {
-    const { key, token } = this;
+  /** @param {object} fields @param {object} [options] */
+  _release(fields, options) {
+    return this._end(() => this._space._call("space_release", { key: this.key, version: this.token, ...fields }, options));
+  }
+
+  /** The renewals go on until the request has its answer. @param {() => Promise<unknown>} request */
+  async _end(request) {
+    this.check();
+    this._isFinished = true;
     try {
-      await this._space.batch([{ op: "check", key, ifVersion: token }, { op: "ack", key, version: token }]);
+      await request();
     } catch (error) {
-      if (/** @type {SpacegridError} */ (error).code !== "version_conflict") {
-        throw error;
+      const { code, isOutcomeUnknown } = /** @type {SpacegridError} */ (error);
+      [this._isFinished, this._rejection] = [code === "lease_lost" || Boolean(isOutcomeUnknown), error];
+      throw error;
+    } finally {
+      if (this._isFinished || !this._isGranted) {
+        this._lose();
       }
-      await this._space.release(this._entry);
     }
-  }
-
-  get _retryDelayMs() {
-    return Math.min(1_000 * 2 ** (this.deliveries - 1), RETRY_DELAY_MS_MAX);
   }
 
   /** @param {number} sentAt @param {number} grantedMs */
@@ -438,12 +456,10 @@ class RenewingLease {
   async _renew() {
     const sentAt = performance.now();
     try {
-      this.check();
-      const grantedMs = await sendRenewal(this._space, this._entry, this._leaseMs, this.signal);
-      this.check();
-      this._extend(sentAt, grantedMs);
+      const grantedMs = this._isGranted ? await sendRenewal(this._space, this._entry, this._leaseMs, this.signal) : 0;
+      this._isGranted ? this._extend(sentAt, grantedMs) : this._lose();
     } catch (error) {
-      if (this.isHeld && /** @type {SpacegridError} */ (error).code !== "lease_lost") {
+      if (this._isGranted && /** @type {SpacegridError} */ (error).code !== "lease_lost") {
         this._timers.push(setTimeout(() => this._renew(), this._leaseMs / 10));
       } else {
         this._lose();
@@ -451,21 +467,12 @@ class RenewingLease {
     }
   }
 
-  _stop() {
+  /** Ends the renewals. The signal aborts only if the holder has not finished. */
+  _lose() {
     this._until = 0;
     this._timers.forEach(clearTimeout);
     this._stopListening();
-  }
-
-  _finish() {
-    this.check();
-    this._isFinished = true;
-    this._stop();
-  }
-
-  _lose() {
     if (!this._isFinished) {
-      this._stop();
       this._loss.abort(leaseLost());
     }
   }
@@ -483,16 +490,19 @@ async function sendRenewal(space, { key, version }, leaseMs, signal) {
   return (await space._call("space_renew", { key, version, ...toWire({ leaseMs }) }, { signal })).lease_ms ?? leaseMs;
 }
 
-/** Returns null if no entry comes in time, or its lease has already ended. @param {Space} space @param {Take} take */
+/** Returns null if no entry comes in time, or its lease has already ended. @param {Space} space @param {Take & {tentative?: true}} take */
 async function hold(space, take) {
   const leaseMs = take.leaseMs ?? LEASE_MS;
   let sentAt = performance.now();
   let grantedMs = leaseMs;
   const entry = await space.take({ ...take, leaseMs });
   // After a long wait, or if the entry expires first, only a renewal shows how much of the lease is left.
-  if (entry && (performance.now() - sentAt >= leaseMs / RENEWALS_PER_LEASE || entry.leased_until === entry.expires_at)) {
+  if (entry && (performance.now() - sentAt >= leaseMs / RENEWALS_PER_LEASE || entry.leased_until === entry.expires_at || "tentative" in entry)) {
     sentAt = performance.now();
-    grantedMs = await sendRenewal(space, entry, leaseMs).catch((error) => (error.code === "lease_lost" ? 0 : Promise.reject(error)));
+    grantedMs = await sendRenewal(space, entry, leaseMs).catch((error) => {
+      space._batcher.releaseAbandoned(space.name, entry);
+      return error.code === "lease_lost" ? 0 : Promise.reject(error);
+    });
     if (performance.now() - sentAt >= grantedMs * TRUSTED_SHARE) {
       space._client._emit("error", errorOf("lease_lost", "a lease ended before it arrived: if that repeats, lengthen it"));
       return null;
@@ -506,13 +516,24 @@ async function runJob(job, handler, onError) {
   try {
     checkHasRun(await handler(job));
     if (!job._isFinished) {
-      await job.ack();
+      await (job._rejection ? Promise.reject(job._rejection) : job.ack());
     }
   } catch (error) {
     if (job.isHeld) {
-      await job.release({ delayMs: job._retryDelayMs }).catch((failure) => onError(failure, job.key));
+      await job._release({ error: summaryOf(error) }).catch((failure) => onError(failure, job.key));
     }
     onError(error, job.key);
+  } finally {
+    job._lose();
+  }
+}
+
+/** Anything can be thrown, also a value without a text. Encoding replaces lone surrogates. @param {unknown} error */
+function summaryOf(error) {
+  try {
+    return new TextDecoder().decode(new TextEncoder().encode(String(error)).slice(0, ERROR_BYTES_MAX));
+  } catch {
+    return "the handler threw a value without a text";
   }
 }
 
@@ -565,6 +586,17 @@ export class Space {
   /** @type {Declared["increment"]} */
   increment(key, by, options) {
     return this._call("space_increment", { key, by: by ?? 1 }, options);
+  }
+
+  /** @type {Declared["touch"]} */
+  async touch(key, options) {
+    return (await this._call("space_touch", { key }, options)).touched;
+  }
+
+  /** @type {Declared["count"]} */
+  async count(filter = {}) {
+    checkFilter(filter);
+    return this._call("space_count", {}, filter);
   }
 
   /** @type {Declared["batch"]} */
@@ -638,7 +670,7 @@ export class Space {
       const advice = "try again, or pass a longer `waitMs` or `leaseMs`";
       throw errorOf("deadline_exceeded", `the lock is held by another caller, or its lease ended on the way here: ${advice}`);
     }
-    lock._isEmptyLock = lock.value === null;
+    lock._isLock = true;
     const report = (/** @type {Error} */ error) => this._client._emit("error", error);
     try {
       const result = await action(lock);
@@ -651,6 +683,7 @@ export class Space {
       if (lock.isHeld) {
         await lock.release().catch(report);
       }
+      lock._lose();
     }
   }
 
@@ -661,16 +694,20 @@ export class Space {
     }
     const isStopped = () => take.signal?.aborted || this._client.status === "closed";
     while (!isStopped()) {
-      const job = await hold(this, { ...take, waitMs: Infinity }).catch(async (error) => {
+      const job = await hold(this, { ...take, waitMs: Infinity, tentative: true }).catch(async (error) => {
         if (!isStopped()) {
-          if (!error.isRetryable && !error.isOutcomeUnknown && !["deadline_exceeded", "quota_exceeded"].includes(error.code)) {
+          const awaitsToken = error.code === "unauthenticated" && this._client.identity.canRenew;
+          if (!error.isRetryable && !error.isOutcomeUnknown && !awaitsToken && !PASSING_CODES.includes(error.code)) {
             throw error;
           }
           onError(error);
           await new Promise((resolve) => setTimeout(resolve, OUTAGE_PAUSE_MS));
         }
       });
-      if (job) {
+      if (job && isStopped()) {
+        await job.release().catch((error) => onError(error, job.key));
+        job._lose();
+      } else if (job) {
         await runJob(job, handler, onError);
       }
     }

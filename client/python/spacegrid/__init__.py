@@ -1,7 +1,7 @@
 """A client of Spacegrid for asyncio. `spacegrid.blocking` has the same API without `await`. Durations are seconds."""
 
 from ._client import Client, Entity
-from ._entries import Batch, Changes, Entry, Page, Removed, Written
+from ._entries import Batch, Changes, Counts, Entry, Page, Removed, Written
 from ._errors import (
     BadRequest,
     Closed,
@@ -26,6 +26,7 @@ __all__ = [
     "Changes",
     "Client",
     "Closed",
+    "Counts",
     "Entity",
     "Entry",
     "Error",

@@ -43,6 +43,7 @@ class Client:
     `token` is a token, or a function that returns a current one.
     `ca` is a private CA's PEM file. `timeout` limits each call with its retries.
     With `decimals`, numbers with a fraction arrive as exact Decimals instead of floats.
+    `lineage` names the grid and its successors; with several addresses, the default is the first one met.
     """
 
     def __init__(
@@ -55,11 +56,12 @@ class Client:
         ca: Trust | None = None,
         timeout: Duration = TIMEOUT_S,
         decimals: bool = False,
+        lineage: str | None = None,
     ) -> None:
         if not 0 < seconds(timeout) <= TIMEOUT_MAX_S:
             raise ValueError(f"`timeout` must be above 0 and at most {TIMEOUT_MAX_S} seconds")
         decoder = json.JSONDecoder(parse_float=Decimal if decimals else None)
-        self._session = Session(Gateways(urls, user, roles, token, ca), seconds(timeout), decoder)
+        self._session = Session(Gateways(urls, user, roles, token, ca, lineage), seconds(timeout), decoder)
 
     def space(self, name: str) -> Space[Any]:
         """For typed values, annotate the result: `jobs: Space[Job] = grid.space("jobs")`."""

@@ -24,11 +24,12 @@ ID_BYTES_MAX = 24
 BATCH_CALLS_MAX = 256
 # At 64, a gateway stops reading, and would leave pings unanswered.
 MESSAGES_IN_FLIGHT_MAX = 48
+URGENT_IN_FLIGHT_MAX = 56
 
 LOG = logging.getLogger("spacegrid")
 
-# A waiting take goes alone too, and does not count as in flight.
-Mode: TypeAlias = Literal["batched", "alone", "waiting"]
+# A waiting take goes alone too, and does not count as in flight. Urgent requests are batched ahead of all others.
+Mode: TypeAlias = Literal["batched", "alone", "waiting", "urgent"]
 
 
 class Listener(Protocol):
@@ -61,6 +62,7 @@ class Connection:
         self._decoder = decoder
         self._ids = itertools.count(1)
         self._unsent: deque[Request] = deque()
+        self._urgent: deque[Request] = deque()
         self._in_flight: dict[int, list[Request]] = {}
         self._waiting: dict[int, list[Request]] = {}
         self._can_send = asyncio.Event()
@@ -77,7 +79,7 @@ class Connection:
             raise Rejected("message_too_large", advice)
         request = Request(body, mode)
         if self.is_open:
-            self._unsent.append(request)
+            (self._urgent if mode == "urgent" else self._unsent).append(request)
             self._can_send.set()
         else:
             request.resolve(None)
@@ -104,7 +106,8 @@ class Connection:
             if pid == os.getpid():
                 self.is_open = False
                 writer.cancel()
-                for request in itertools.chain(self._unsent, *self._in_flight.values(), *self._waiting.values()):
+                sent = [*self._in_flight.values(), *self._waiting.values()]
+                for request in itertools.chain(self._urgent, self._unsent, *sent):
                     request.resolve(None)
                 for listener in list(self.listeners.values()):
                     listener.on_disconnect()
@@ -115,7 +118,9 @@ class Connection:
         try:
             while await self._can_send.wait():
                 self._can_send.clear()
-                while len(self._in_flight) < MESSAGES_IN_FLIGHT_MAX and (requests := self._next_requests()):
+                while requests := self._next_requests(self._urgent, URGENT_IN_FLIGHT_MAX) or self._next_requests(
+                    self._unsent, MESSAGES_IN_FLIGHT_MAX
+                ):
                     number = next(self._ids)
                     (self._waiting if requests[0].mode == "waiting" else self._in_flight)[number] = requests
                     body = requests[0].body
@@ -127,18 +132,19 @@ class Connection:
             # The reader still handles the answers that have arrived, and then ends the other requests.
             return
 
-    def _next_requests(self) -> list[Request]:
+    def _next_requests(self, queue: deque[Request], in_flight_max: int) -> list[Request]:
         requests: list[Request] = []
         size = 0
-        while self._unsent and len(requests) < BATCH_CALLS_MAX:
-            request = self._unsent[0]
+        while queue and len(requests) < BATCH_CALLS_MAX and len(self._in_flight) < in_flight_max:
+            request = queue[0]
             if not request.answer.done():
                 size += len(request.body) + ID_BYTES_MAX
-                if requests and not (requests[0].mode == request.mode == "batched" and size <= PAYLOAD_BYTES_MAX):
+                may_join = request.mode in ("batched", "urgent") and size <= PAYLOAD_BYTES_MAX
+                if requests and not (may_join and requests[0].mode == request.mode):
                     break
                 request.is_sent = True
                 requests.append(request)
-            self._unsent.popleft()
+            queue.popleft()
         return requests
 
     def _receive(self, message: Message, size: int) -> None:
@@ -150,7 +156,7 @@ class Connection:
             for request, answer in zip(requests, answers, strict=True):
                 request.resolve(answer)
             del unanswered[number]
-            if self._unsent:
+            if self._unsent or self._urgent:
                 self._can_send.set()
         elif kind == "error":
             LOG.warning("the gateway reports %s: %s", message["code"], message["message"])

@@ -1,19 +1,25 @@
 """The values that the operations of a space take and return."""
 
 import copy
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from decimal import Decimal
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Generic, Literal, Self, TypeAlias, TypeVar
 
 from ._wire import Duration, Message, delay_ms, milliseconds, present
 
 T = TypeVar("T")
+Kind: TypeAlias = Literal["result", "dead"]
+State: TypeAlias = Literal["waiting", "delayed", "leased", "dead", "result"]
 
 
 @dataclass(slots=True)
 class Entry(Generic[T]):
-    """A key's `version` only grows, also across deletions. `deliveries` counts the takes under a lease."""
+    """A key's `version` only grows, also across deletions. `deliveries` counts the takes under a lease.
+
+    `failures` counts a job's failed attempts, and `error` is the last one's.
+    `kind` is `result`, `dead`, `lock` or None.
+    """
 
     key: str
     value: T
@@ -21,6 +27,22 @@ class Entry(Generic[T]):
     expires_at: datetime | None = None
     leased_until: datetime | None = None
     deliveries: int = 0
+    failures: int = 0
+    error: str | None = None
+    kind: str | None = None
+    _is_tentative: bool = field(default=False, repr=False, compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Counts:
+    """`entries` is the sum of the others."""
+
+    entries: int
+    waiting: int
+    delayed: int
+    leased: int
+    dead: int
+    results: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +66,7 @@ class Page(Generic[T]):
 
 @dataclass(frozen=True, slots=True)
 class Removed:
-    """`reason` is `deleted`, `expired`, `taken`, `acknowledged` or `unmatched`. The key may be new to the watcher."""
+    """`reason` is `deleted`, `expired`, `evicted`, `taken`, `acknowledged` or `unmatched`. The key may be unknown."""
 
     key: str
     reason: str
@@ -73,12 +95,13 @@ class Batch:
         ttl: Duration | None = None,
         if_version: int | None = None,
         delay: Duration = 0,
+        kind: Kind | None = None,
     ) -> Self:
         return self._add(
             "write",
             key,
             value=value,
-            **present(ttl_ms=milliseconds(ttl), if_version=if_version, delay_ms=delay_ms(delay)),
+            **present(ttl_ms=milliseconds(ttl), if_version=if_version, delay_ms=delay_ms(delay), kind=kind),
         )
 
     def patch(self, key: str, patch: object, *, ttl: Duration | None = None, if_version: int | None = None) -> Self:
@@ -88,6 +111,13 @@ class Batch:
         self, key: str, by: float | Decimal = 1, *, field: str | None = None, ttl: Duration | None = None
     ) -> Self:
         return self._add("increment", key, **present(by=by, field=field, ttl_ms=milliseconds(ttl)))
+
+    def touch(self, key: str, *, ttl: Duration | None = None) -> Self:
+        return self._add("touch", key, **present(ttl_ms=milliseconds(ttl)))
+
+    def retry(self, key: str) -> Self:
+        """Returns a dead job to its queue."""
+        return self._add("retry", key)
 
     def delete(self, key: str, *, if_version: int | None = None) -> Self:
         return self._add("delete", key, **present(if_version=if_version))
@@ -117,7 +147,17 @@ def parse_time(text: str | None) -> datetime | None:
 
 def parse_entry(data: Message) -> Entry[Any]:
     expires_at, leased_until = parse_time(data.get("expires_at")), parse_time(data.get("leased_until"))
-    return Entry(data["key"], data["value"], data["version"], expires_at, leased_until, data.get("deliveries", 0))
+    entry = Entry(data["key"], data["value"], data["version"], expires_at, leased_until, data.get("deliveries", 0))
+    entry.failures, entry.error, entry.kind = data.get("failures", 0), data.get("error"), data.get("kind")
+    entry._is_tentative = "tentative" in data
+    return entry
+
+
+def parse_result(data: Message) -> Written | bool | None:
+    """Of one operation in a batch."""
+    if "created" in data:
+        return parse_written(data)
+    return next((bool(data[name]) for name in ("deleted", "touched", "retried") if name in data), None)
 
 
 def parse_written(data: Message) -> Written:

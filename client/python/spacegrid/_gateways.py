@@ -34,6 +34,8 @@ FAILOVER_PING_INTERVAL_S = 1
 FAILOVER_PONG_TIMEOUT_S = 3
 CLOSE_TIMEOUT_S = 1
 RECEIVED_BYTES_MAX = 32 << 20
+# A gateway of another lineage rejects the connection as unavailable.
+LINEAGE_HEADER = "Grid-Lineage"
 SCHEMES = {"http": "ws", "ws": "ws", "https": "wss", "wss": "wss"}
 
 # At the level DEBUG, websockets would log headers and messages, which contain tokens.
@@ -49,6 +51,7 @@ class Gateways:
         roles: Sequence[str],
         token: Token | None,
         ca: Trust | None,
+        lineage: str | None = None,
     ) -> None:
         self.urls = [socket_url(url) for url in (urls.split(",") if isinstance(urls, str) else urls)]
         if not self.urls:
@@ -66,6 +69,7 @@ class Gateways:
             raise ValueError("`user` must be a UUID") from None
         self._headers = {"X-Roles": roles if isinstance(roles, str) else ",".join(roles)} if roles else {}
         self._token = token
+        self._lineage = lineage and lineage.strip().lower()
         self._fetching = asyncio.Lock()
         self.can_renew = callable(token)
 
@@ -96,10 +100,11 @@ class Gateways:
     async def open(self, url: str, token: str | None) -> ClientConnection:
         """Raises ConnectionError if another attempt may succeed."""
         tls: dict[str, Any] = {"ssl": self._tls} if url.startswith("wss:") else {}
+        headers = {"Authorization": f"Bearer {token}"} if token else self._headers
         try:
-            return await connect(
+            socket = await connect(
                 url + self._query,
-                additional_headers={"Authorization": f"Bearer {token}"} if token else self._headers,
+                additional_headers=headers | ({LINEAGE_HEADER: self._lineage} if self._lineage else {}),
                 subprotocols=[Subprotocol("grid.v1.json")],
                 compression=None,
                 proxy=None,
@@ -119,6 +124,9 @@ class Gateways:
             if isinstance(error, ssl.SSLError) and "WRONG_VERSION_NUMBER" in str(error):
                 raise Unavailable(f"{url} has no TLS: use the gateway's TLS port") from None
             raise ConnectionError(f"{url}: {str(error) or type(error).__name__}") from None
+        if len(self.urls) > 1 and socket.response:
+            self._lineage = self._lineage or socket.response.headers.get(LINEAGE_HEADER)
+        return socket
 
 
 def socket_url(url: str) -> str:

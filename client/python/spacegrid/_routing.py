@@ -29,7 +29,7 @@ ENTITY_TYPE_LENGTH_MAX = 160
 SLOTS = 4096
 MASK = (1 << 64) - 1
 # Takes are left out, because they may wait, and an abandoned one is released when its answer arrives.
-OPERATIONS = ("read", "write", "patch", "increment", "delete", "batch", "ack", "renew", "release")
+OPERATIONS = ("read", "write", "patch", "increment", "touch", "delete", "batch", "ack", "renew", "release")
 ROUTABLE = {"unit_command", "unit_query", *(f"space_{name}" for name in OPERATIONS)}
 
 

@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 
 from ._connection import LOG, Connection, Mode, Request
 from ._doubt import Doubt
-from ._errors import Closed, Error, Unauthenticated, Unavailable, rejection
+from ._errors import Closed, Error, Rejected, Unauthenticated, Unavailable, rejection
 from ._gateways import Gateways, remaining_lifetime_s
 from ._routing import Router
 from ._wire import Message, encode
@@ -84,6 +84,12 @@ class Session:
     def is_closed(self) -> bool:
         return self._is_closed or (self._parent is not None and self._parent.is_closed)
 
+    def may_succeed_later(self, error: Error) -> bool:
+        """Whether the same call can succeed without a change to the program or the space."""
+        if isinstance(error, Unauthenticated):
+            return self._gateways.can_renew
+        return not isinstance(error, Rejected) or error.code in (*RETRIED, "quota_exceeded", "internal")
+
     def child(self) -> "Session":
         """A session with its own connection, which closes with this one."""
         child = Session(self._gateways, self._timeout_s, self._decoder)
@@ -125,7 +131,8 @@ class Session:
     async def command(self, name: str, data: object, key: str | None, mode: Mode = "batched") -> Any:
         key = key_or_random(key)
         body = encode({"type": name, "key": key, "data": data})
-        return (await self.retry(lambda connection: connection.send(body, mode), key, call=(name, data)))["data"]
+        reply = await self.retry(lambda it: it.send(body, mode), key, call=(name, data), is_urgent=mode == "urgent")
+        return reply["data"]
 
     async def query(self, name: str, data: object, mode: Mode = "batched") -> Any:
         body = encode({"type": name, "data": data})
@@ -137,6 +144,7 @@ class Session:
         key: str | None = None,
         wait_s: float = 0,
         call: tuple[str, object] | None = None,
+        is_urgent: bool = False,
     ) -> Message:
         """Calls `send` for each attempt, until one has a final answer. `key` is None if nothing can change.
 
@@ -147,8 +155,9 @@ class Session:
         unanswered: Request | None = None
         cause: Exception | None = None
         failure: Error
+        turn = contextlib.nullcontext() if wait_s or is_urgent else self._turns
         try:
-            async with asyncio.timeout(self._timeout_s + wait_s), contextlib.nullcontext() if wait_s else self._turns:
+            async with asyncio.timeout(self._timeout_s + wait_s), turn:
                 direct = self._router.route(*call) if call and not self.is_closed else None
                 for pause in backoff():
                     try:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import dataclasses
 import math
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
@@ -9,8 +10,20 @@ from decimal import Decimal
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from ._connection import LOG, Connection, Request
-from ._entries import Batch, Entry, Page, Written, parse_entry, parse_time, parse_written
-from ._errors import Closed, Error, LeaseLost, OutcomeUnknown, Rejected
+from ._entries import (
+    Batch,
+    Counts,
+    Entry,
+    Kind,
+    Page,
+    State,
+    Written,
+    parse_entry,
+    parse_result,
+    parse_time,
+    parse_written,
+)
+from ._errors import Closed, Error, LeaseLost, OutcomeUnknown
 from ._lease import Lease
 from ._session import Session, key_or_random
 from ._streams import Feed, LiveCopy, Watch
@@ -25,6 +38,13 @@ LEASE_S = 30
 # An idle worker notices its `stop` event within this time.
 WORKER_WAIT_S = 5
 OUTAGE_PAUSE_S = 1
+
+
+def is_failure(error: BaseException, is_cancelled: bool) -> bool:
+    """False if the error ends the worker. A CancelledError that is not the worker's comes from the job's tasks."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(is_failure(one, is_cancelled) for one in error.exceptions)
+    return isinstance(error, Exception) or (isinstance(error, asyncio.CancelledError) and not is_cancelled)
 
 
 class Space(Generic[T]):
@@ -54,13 +74,14 @@ class Space(Generic[T]):
         ttl: Duration | None = None,
         if_version: int | None = None,
         delay: Duration = 0,
+        kind: Kind | None = None,
         idempotency_key: str | None = None,
     ) -> Written:
         """Creates or replaces an entry. Without `ttl`, it gets the space's default lifetime; `math.inf` is none.
 
-        No take gets the entry before `delay` has passed.
+        No take gets the entry before `delay` has passed. With `kind="result"`, only a take of its key does.
         """
-        data = self._data(key=key, ttl_ms=milliseconds(ttl), if_version=if_version, delay_ms=delay_ms(delay))
+        data = self._data(key=key, ttl_ms=milliseconds(ttl), if_version=if_version, delay_ms=delay_ms(delay), kind=kind)
         data["value"] = value
         return parse_written(await self._session.command("space_write", data, idempotency_key))
 
@@ -91,6 +112,18 @@ class Space(Generic[T]):
         data = self._data(key=key, by=by, field=field, if_version=if_version, ttl_ms=milliseconds(ttl))
         return parse_written(await self._session.command("space_increment", data, idempotency_key))
 
+    async def touch(
+        self,
+        key: str,
+        *,
+        ttl: Duration | None = None,
+        if_version: int | None = None,
+        idempotency_key: str | None = None,
+    ) -> bool:
+        """Restarts the lifetime, by default the space's, without a write. Returns whether the entry exists."""
+        data = self._data(key=key, ttl_ms=milliseconds(ttl), if_version=if_version)
+        return bool((await self._session.command("space_touch", data, idempotency_key))["touched"])
+
     async def delete(self, key: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> bool:
         """Returns whether the entry existed."""
         data = self._data(key=key, if_version=if_version)
@@ -99,10 +132,14 @@ class Space(Generic[T]):
     async def batch(self, batch: Batch, *, idempotency_key: str | None = None) -> list[Written | bool | None]:
         """Applies all operations or none; their keys begin with the same `{group}`.
 
-        The result of a delete or ack is a bool, and that of a check, renew or release is None.
+        The result of a delete, ack, touch or retry is a bool, and that of a check, renew or release is None.
         """
         reply = await self._session.command("space_batch", self._data(operations=batch.operations), idempotency_key)
-        return [parse_written(result) if "created" in result else result.get("deleted") for result in reply["results"]]
+        return [parse_result(result) for result in reply["results"]]
+
+    async def count(self, *, prefix: str | None = None, where: Where | None = None) -> Counts:
+        reply = await self._session.query("space_count", self._data(prefix=prefix, where=where), "alone")
+        return Counts(*(reply[field.name] for field in dataclasses.fields(Counts)))
 
     async def query(
         self,
@@ -113,21 +150,30 @@ class Space(Generic[T]):
         after: str | None = None,
         reverse: bool = False,
         partial: bool = False,
+        state: State | None = None,
     ) -> Page[T]:
         """One page, in the order of the keys or of the index. `partial` leaves out partitions that are down."""
         data = self._data(
-            prefix=prefix, where=where, limit=limit, after=after, reverse=reverse, partial=partial or None
+            prefix=prefix, where=where, limit=limit, after=after, reverse=reverse, partial=partial or None, state=state
         )
         page = await self._session.query("space_query", data, "alone")
         return Page([parse_entry(item) for item in page["items"]], page.get("next"), page.get("is_partial", False))
 
     async def query_all(
-        self, *, prefix: str | None = None, where: Where | None = None, reverse: bool = False, page_size: int = 500
+        self,
+        *,
+        prefix: str | None = None,
+        where: Where | None = None,
+        reverse: bool = False,
+        page_size: int = 500,
+        state: State | None = None,
     ) -> AsyncIterator[Entry[T]]:
         """The entries of all pages, which are fetched as they are needed."""
         after = None
         while True:
-            page = await self.query(prefix=prefix, where=where, limit=page_size, after=after, reverse=reverse)
+            page = await self.query(
+                prefix=prefix, where=where, limit=page_size, after=after, reverse=reverse, state=state
+            )
             for entry in page.items:
                 yield entry
             if (after := page.next) is None:
@@ -155,6 +201,11 @@ class Space(Generic[T]):
         must_ack = lease is None and (key, group) != (None, None) and seconds(wait) > 0
         lease_ms = milliseconds(LEASE_S if must_ack else lease)
         data = self._data(key=key, prefix=prefix, where=where, group=group, lease_ms=lease_ms, create=create or None)
+        return await self._take(data, end, idempotency_key, must_ack)
+
+    async def _take(
+        self, data: Message, end: float, idempotency_key: str | None = None, must_ack: bool = False
+    ) -> Entry[T] | None:
         while True:
             request_key, idempotency_key = key_or_random(idempotency_key), None
             entry = await self._take_once(data, request_key, min(end, time.monotonic() + WAIT_MAX_S))
@@ -194,18 +245,20 @@ class Space(Generic[T]):
 
     def _abandon(self, answer: Message) -> None:
         """Handles the answer to a take whose caller has stopped waiting."""
+        entry = answer.get("data", {}).get("entry")
+        if entry and entry.get("leased_until"):
+            self._return_unused(parse_entry(entry))
+        elif entry:
+            LOG.warning("an abandoned take has removed an entry of %s: use a lease to prevent that", self.name)
 
-        async def release(entry: Entry[Any]) -> None:
+    def _return_unused(self, entry: Entry[Any]) -> None:
+        async def release() -> None:
             try:
-                await self.release(entry)
+                await self._release(entry)
             except Error as error:
                 LOG.warning("an entry of %s returns only when its lease lapses: %s", self.name, error)
 
-        entry = answer.get("data", {}).get("entry")
-        if entry and entry.get("leased_until"):
-            self._session.spawn(release(parse_entry(entry)))
-        elif entry:
-            LOG.warning("an abandoned take has removed an entry of %s: use a lease to prevent that", self.name)
+        self._session.spawn(release())
 
     async def ack(self, entry: Entry[T], *, idempotency_key: str | None = None) -> None:
         """Removes a leased entry. Like `renew` and `release`, it raises LeaseLost if the lease has ended."""
@@ -218,13 +271,16 @@ class Space(Generic[T]):
     async def _renew(self, entry: Entry[T], lease: Duration, idempotency_key: str | None = None) -> float:
         """Returns the seconds that the grid has granted."""
         data = self._data(key=entry.key, version=entry.version, lease_ms=milliseconds(lease))
-        reply = await self._session.command("space_renew", data, idempotency_key)
+        reply = await self._session.command("space_renew", data, idempotency_key, "urgent")
         entry.version, entry.leased_until = reply["version"], parse_time(reply["leased_until"])
         return float(reply["lease_ms"]) / 1000 if "lease_ms" in reply else seconds(lease)
 
     async def release(self, entry: Entry[T], *, delay: Duration = 0, idempotency_key: str | None = None) -> None:
         """Returns a leased entry, which can be taken again after `delay`."""
-        data = self._data(key=entry.key, version=entry.version, delay_ms=delay_ms(delay))
+        await self._release(entry, idempotency_key, delay_ms=delay_ms(delay))
+
+    async def _release(self, entry: Entry[T], idempotency_key: str | None = None, **fields: object) -> None:
+        data = self._data(key=entry.key, version=entry.version, **fields)
         await self._session.command("space_release", data, idempotency_key)
 
     @contextlib.asynccontextmanager
@@ -253,19 +309,22 @@ class Space(Generic[T]):
     ) -> None:
         """Runs `handler` for one job after another, also across outages, until `stop` is set or the client closes.
 
-        A return acknowledges the job. An exception is logged, and the job returns with backoff.
-        A lost lease is logged, and cancels the handler.
+        A return acknowledges the job. An exception is logged, and the job returns with backoff, or is dead.
+        A lost lease is logged, and cancels the handler. An error of a take that no retry can fix is raised.
         """
+        is_stopped = stop.is_set if stop else bool
         with contextlib.suppress(Closed):
-            while not (stop and stop.is_set()):
-                if job := await self._next_job(lease, prefix=prefix, where=where, group=group):
+            while not is_stopped():
+                if job := await self._next_job(lease, is_stopped, prefix=prefix, where=where, group=group):
                     try:
                         async with job._guard():
                             await handler(job)
                     except BaseException as error:
-                        await job._settle(error)
-                        if not isinstance(error, Exception):
+                        worker = asyncio.current_task()
+                        if not is_failure(error, is_cancelled=bool(worker and worker.cancelling())):
+                            await job._unlock(has_failed=True)
                             raise
+                        await job._settle(error)
                     else:
                         await job._settle(None)
 
@@ -273,7 +332,7 @@ class Space(Generic[T]):
         end = time.monotonic() + seconds(wait)
         while True:
             if held := await self._hold(lease, max(0, end - time.monotonic()), key=key, create=True):
-                held._is_empty_lock = held.value is None
+                held._is_lock = True
                 return held
             if time.monotonic() >= end:
                 raise TimeoutError(
@@ -281,21 +340,25 @@ class Space(Generic[T]):
                     "try again, or pass a longer `wait` or `lease`"
                 )
 
-    async def _next_job(self, lease: Duration, **selection: Any) -> Lease[T] | None:
+    async def _next_job(self, lease: Duration, is_stopped: Callable[[], bool], **selection: Any) -> Lease[T] | None:
         try:
-            return await self._hold(lease, WORKER_WAIT_S, **selection)
+            job = await self._hold(lease, WORKER_WAIT_S, tentative=True, **selection)
         except Error as error:
             if self._session.is_closed:
                 raise Closed("the client is closed") from error
-            if isinstance(error, Rejected) and error.code != "quota_exceeded":
+            if not self._session.may_succeed_later(error):
                 raise
             LOG.warning("a worker of %s could not take a job, and keeps trying: %s", self.name, error)
             await asyncio.sleep(OUTAGE_PAUSE_S)
             return None
+        if job and is_stopped():
+            await job._unlock(has_failed=True)
+            return None
+        return job
 
     async def _hold(self, lease: Duration, wait_s: float, **selection: Any) -> Lease[T] | None:
         length_s, sent_at = seconds(lease), time.monotonic()
-        entry = await self.take(lease=length_s, wait=wait_s, **selection)
+        entry = await self._take(self._data(lease_ms=milliseconds(lease), **selection), sent_at + wait_s)
         return await Lease(self, entry, length_s, sent_at)._start() if entry else None
 
     def watch(self, *, prefix: str | None = None, where: Where | None = None, cursor: str | None = None) -> Watch[T]:

@@ -15,7 +15,7 @@ from . import _client, _lease, _space, _streams
 from ._errors import Closed
 from ._gateways import Token, Trust
 from ._runner import Runner
-from ._space import LEASE_S, Where
+from ._space import LEASE_S, Where, is_failure
 from ._wire import Duration, seconds
 
 __all__ = ["Client", "Entity", "Lease", "Space", "Stream"]
@@ -116,6 +116,7 @@ class Lease(Generic[T]):
     def __init__(self, runner: _Runner, lease: _lease.Lease[T]) -> None:
         self._lease = lease
         self.key, self.value, self.token, self.deliveries = lease.key, lease.value, lease.token, lease.deliveries
+        self.failures = lease.failures
         self.check = lease.check
         self.patch = runner.call(lease.patch)
         self.ack = runner.call(lease.ack)
@@ -141,8 +142,10 @@ class Space(Generic[T]):
         self.write = runner.call(space.write)
         self.patch = runner.call(space.patch)
         self.increment = runner.call(space.increment)
+        self.touch = runner.call(space.touch)
         self.delete = runner.call(space.delete)
         self.batch = runner.call(space.batch)
+        self.count = runner.call(space.count)
         self.query = runner.call(space.query)
         self.take = runner.call(space.take)
         self.ack = runner.call(space.ack)
@@ -173,9 +176,10 @@ class Space(Generic[T]):
         stop: threading.Event | None = None,
     ) -> None:
         """See `spacegrid.Space.work`. The handler runs in the calling thread."""
-        take = functools.partial(self._space._next_job, lease, prefix=prefix, where=where, group=group)
+        is_stopped = stop.is_set if stop else bool
+        take = functools.partial(self._space._next_job, lease, is_stopped, prefix=prefix, where=where, group=group)
         with contextlib.suppress(Closed):
-            while not (stop and stop.is_set()):
+            while not is_stopped():
                 if job := self._runner.run(take, undo=self._abandon):
                     settle = self._runner.call(job._settle)
                     try:
@@ -185,9 +189,10 @@ class Space(Generic[T]):
                         if inspect.isawaitable(result):
                             raise TypeError("an async handler needs spacegrid.Client, not the blocking client")
                     except BaseException as error:
-                        settle(error)
-                        if not isinstance(error, Exception):
+                        if not is_failure(error, is_cancelled=False):
+                            self._runner.call(job._unlock)(has_failed=True)
                             raise
+                        settle(error)
                     else:
                         settle(None)
 
@@ -220,9 +225,10 @@ class Client:
         ca: Trust | None = None,
         timeout: Duration = _client.TIMEOUT_S,
         decimals: bool = False,
+        lineage: str | None = None,
     ) -> None:
         self._client = _client.Client(
-            urls, user=user, roles=roles, token=token, ca=ca, timeout=timeout, decimals=decimals
+            urls, user=user, roles=roles, token=token, ca=ca, timeout=timeout, decimals=decimals, lineage=lineage
         )
         self._runner = _Runner()
         self.call = self._runner.call(self._client.call)
