@@ -13,6 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+REPEATED_CHARACTERS = 1_500
+
 
 class Priority(Enum):
     NORMAL = auto()
@@ -39,7 +41,8 @@ class Pool:
         self._lock = threading.Lock()
         self._ended = 0
         self._passed_tests = 0
-        self._failed_jobs: list[str] = []
+        # The end of each one's output, by name.
+        self._failed_jobs: dict[str, str] = {}
 
     def run(self, workers: int) -> bool:
         """Starts the jobs in their order, and returns whether all passed."""
@@ -54,8 +57,9 @@ class Pool:
             # Ctrl-C also reaches the running jobs, and the waiting ones must not start.
             for executor in normal, idle:
                 executor.shutdown(wait=False, cancel_futures=True)
-        for name in self._failed_jobs:
-            print(f"FAILED: {name}")
+        # A long log is often cut in its middle.
+        for name, ending in self._failed_jobs.items():
+            print(f"FAILED: {name}\n{ending}")
         print(f"{self._passed_tests} passed, {len(self._failed_jobs)} failed")
         return not self._failed_jobs
 
@@ -88,6 +92,6 @@ class Pool:
             self._passed_tests += sum(map(int, re.findall(r"^test result: \w+\. (\d+) passed", output, re.M)))
             print(f"[{self._ended:3}/{len(self._jobs)}] {verdict:6} {times}  {job.name}", flush=True)
             if status:
-                self._failed_jobs.append(job.name)
+                self._failed_jobs[job.name] = output[-REPEATED_CHARACTERS:].rstrip()
             if status or job.is_verbose:
                 print(output, flush=True)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Twelve processes at three gateways share one lock. Needs Python 3.11 with `websockets`, and takes about a minute.
 
 Without faults, each must get half its fair share of turns. Then holders and nodes are killed, holders are frozen, and
@@ -14,6 +13,7 @@ import functools
 import itertools
 import os
 import signal
+import subprocess
 import sys
 import tempfile
 import time
@@ -22,10 +22,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from trial_grid import trial_grid
-
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "client/python"))
 import spacegrid
+from grid_up import grid_up
 
 LEASE_S = 1.5
 TIMEOUT_S = 120
@@ -80,7 +78,7 @@ class Drill:
     async def supervise(self, worker: int, gateway: str) -> None:
         relay = functools.partial(self.relay, worker, int(gateway.rpartition(":")[2]))
         server = await asyncio.start_server(relay, "127.0.0.1", 0)
-        command = [sys.executable, __file__, "--worker", f"127.0.0.1:{server.sockets[0].getsockname()[1]}"]
+        command = [sys.executable, "-m", __name__, f"127.0.0.1:{server.sockets[0].getsockname()[1]}"]
         while True:
             self.workers[worker] = process = await asyncio.create_subprocess_exec(
                 *command, stdout=asyncio.subprocess.PIPE
@@ -149,7 +147,7 @@ class Drill:
             task.cancel()
         await asyncio.wait(tasks)
         ordered = sorted(self.turns.values(), key=lambda turn: turn.start)
-        for earlier, later in zip(ordered, ordered[1:]):
+        for earlier, later in itertools.pairwise(ordered):
             if later.start <= earlier.end or later.token <= earlier.token:
                 raise SystemExit(f"two holders, or a token that did not rise: {earlier}, {later}")
         print(f"{len(ordered)} turns, {len(faults)} faults, never two holders")
@@ -163,21 +161,18 @@ async def until(condition: Callable[[], bool], awaited: str) -> None:
         await asyncio.sleep(0.02)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    mode = parser.add_mutually_exclusive_group(required=True)
-    mode.add_argument("grid", nargs="?", help="the path of the binary")
-    mode.add_argument("--worker", help=argparse.SUPPRESS)
+def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--short", action="store_true", help="three processes, one node and two faults")
-    options = parser.parse_args()
-    if options.worker:
-        asyncio.run(compete(options.worker))
-        return
+
+
+def run(options: argparse.Namespace) -> int:
     with tempfile.TemporaryDirectory() as folder:
-        data = Path(folder, "data")
-        with trial_grid(options.grid, data, 1 if options.short else 3) as gateways:
-            asyncio.run(Drill().run(gateways, data, options.short))
+        data, nodes = Path(folder, "data"), 1 if options.short else 3
+        with grid_up(options.binary, data, f"--nodes={nodes}", "--partitions=1", "--no-database", "--no-apps") as up:
+            subprocess.check_output([*up.command, "space", "create", "trial"])
+            asyncio.run(Drill().run(up.ready["gateways"], data, options.short))
+    return 0
 
 
 if __name__ == "__main__":
-    main()
+    asyncio.run(compete(sys.argv[1]))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Follows docs/operating/recovery.md on this machine, and prints the time taken and the purchases lost.
 
 Three separately started nodes, with tokens and TLS, sell and back up on schedule. Their directories, their keys and
@@ -13,7 +12,6 @@ import argparse
 import json
 import secrets
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -29,19 +27,17 @@ from random import Random
 from typing import Any
 from urllib.parse import urlsplit
 
-ROOT = Path(__file__).resolve().parent.parent
-sys.dont_write_bytecode = True
-sys.path += [str(ROOT / "benches/drivers" / folder) for folder in ("", "common", "scale")]
-
-# ruff: noqa: E402
-import scale_cluster
 from microservices.postgres import program, psql
 from ports import free_ports
-from recovery.business import HOST, Business, Timing, buy, create_event
-from recovery.provider import Provider
-from recovery.roles import Mailbox, Roles
-from recovery.site import PARTITIONS, TIMEOUT_S, Site, execute, expect
 from scale_cluster import FOUNDERS, Failed
+
+from ..world.mailbox import Mailbox
+from ..world.provider import Provider
+from ..world.site import PARTITIONS, Site, execute, expect
+from .business import HOST, Business, Timing, buy, create_event
+from .roles import Roles
+
+ROOT = Path(__file__).resolve().parents[3]
 
 # From scale_cluster: FOUNDERS are the IDs of the three initial nodes, and a Cluster's `keys` is its folder of keys and
 # certificates. An archived entity has left the nodes' memory for the database; backups can carry copies of it.
@@ -347,16 +343,14 @@ class Drill:
         return lost
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binary", type=Path, help="the program `grid`")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--store", choices=("directory", "s3"), default="directory", help="s3 needs SeaweedFS and curl")
     parser.add_argument("--short", action="store_true", help="only the older dump, and less selling")
     parser.add_argument("--no-listing", action="store_true", help="the provider cannot list in the first round either")
     parser.add_argument("--seed", type=int, default=secrets.randbits(32), help="repeats the customers' choices")
-    options = parser.parse_args()
-    scale_cluster.WAIT_S_MAX = TIMEOUT_S
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+
+
+def run(options: argparse.Namespace) -> int:
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="drill-")))
         # Under root, PostgreSQL runs as another user.
@@ -369,12 +363,8 @@ def main() -> int:
         except (Failed, OSError, subprocess.SubprocessError) as error:
             for log in sorted(folder.glob("*/*.log")):
                 print(f"---- {log.name}\n{log.read_text(errors='replace')[-3000:]}", file=sys.stderr)
-            print(f"scripts/recovery-drill --seed={options.seed}: {error}", file=sys.stderr)
+            print(f"scripts/tester {options.binary} recovery --seed={options.seed}: {error}", file=sys.stderr)
             return 1
     print("earlier tickets were checked in, archived orders and the picture are unchanged, and `grid verify` passed")
     print("each refund and payout arrived once, no number repeated, and production saw nothing of the staging copy")
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,0 +1,1 @@
+"""The generative tester: docs/development/generative-tester.md."""

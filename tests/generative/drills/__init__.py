@@ -1,0 +1,1 @@
+"""Workloads with fixed steps and their own assertions."""

@@ -1,0 +1,1 @@
+"""The grid under test, and the outside services that it talks to."""
