@@ -399,6 +399,109 @@ fn openraft_is_named_in_one_folder_only() {
     }
 }
 
+/// Readings of a machine's wall clock, in Rust and in SQL that compares or subtracts.
+const WALL_CLOCK_READINGS: [&str; 9] = [
+    "SystemTime::now",
+    "Timestamp::now",
+    "Zoned::now",
+    "wall_now(",
+    "wall_clock(",
+    "< now() ",
+    "<= now()",
+    "now() - $",
+    "FROM now()",
+];
+
+/// The files and folders that may read it, and why.
+const WALL_CLOCK_READERS: [(&str, &str); 9] = [
+    (
+        "grid/src/platform grid/src/time.rs grid/src/clock grid/src/cluster/gossip.rs",
+        "the nodes' clocks make the grid's time",
+    ),
+    (
+        "grid/src/node/components.rs grid/src/client/admin.rs grid/src/client/gateway_clock.rs",
+        "the doctor compares the clocks",
+    ),
+    (
+        "gateway/src/auth/audit.rs cli/platform/src/telemetry/otlp/encoding.rs",
+        "logs and traces have the machine's time",
+    ),
+    (
+        "cli/platform/src/security/certs.rs cli/platform/src/telemetry/process_gauges.rs",
+        "TLS checks certificates by that clock",
+    ),
+    (
+        "apps/integrations/tickets",
+        "a pass says when it was made, which decides nothing",
+    ),
+    (
+        "cli/platform/src/commands/units/dev/sources.rs",
+        "it compares files' dates",
+    ),
+    (
+        "apps/sql/src/ended/tables.rs data-pump/src/schema/sizes.rs data-pump/src/archive/safeguards.rs",
+        "the database measures the age of its own rows",
+    ),
+    (
+        "data-pump/src/unit_views/mod.rs",
+        "a view is read without the grid",
+    ),
+    (
+        "client sdk benches testing tests",
+        "these run outside the grid's processes",
+    ),
+];
+
+#[test]
+fn only_the_listed_files_read_a_wall_clock() {
+    let mut unused: Vec<&str> = WALL_CLOCK_READERS
+        .iter()
+        .flat_map(|(places, _)| places.split(' '))
+        .collect();
+    let allowed = unused.clone();
+    let mut readers = Vec::new();
+    for path in crates()
+        .iter()
+        .flat_map(|folder| sources(&root().join(folder).join("src")))
+    {
+        let text = fs::read_to_string(&path).expect("a source file");
+        let code = text
+            .split("#[cfg(test)]\nmod tests {")
+            .next()
+            .unwrap_or_default();
+        let file = path.strip_prefix(root()).expect("in the workspace");
+        let is_test = file
+            .iter()
+            .skip(1)
+            .any(|name| name == "tests" || name == "tests.rs");
+        let mut lines = code
+            .lines()
+            .filter(|line| !line.trim_start().starts_with("//"));
+        assert!(
+            is_test || !code.contains("Validation::new(") || code.contains("validate_exp = false"),
+            "in {file:?}, jsonwebtoken checks a token's expiry by the machine's clock"
+        );
+        if !is_test
+            && lines.any(|line| {
+                WALL_CLOCK_READINGS
+                    .iter()
+                    .any(|reading| line.contains(reading))
+            })
+        {
+            unused.retain(|place| !file.starts_with(place));
+            readers.extend(
+                allowed
+                    .iter()
+                    .all(|place| !file.starts_with(place))
+                    .then(|| file.to_owned()),
+            );
+        }
+    }
+    assert!(readers.is_empty(), "use `grid::time` in {readers:?}");
+    unused.retain(|place| place.contains('/'));
+    assert!(unused.is_empty(), "these need no exception: {unused:?}");
+}
+
 #[test]
 fn a_file_holds_one_idea_and_says_which() {
     for folder in crates() {

@@ -37,6 +37,7 @@ const MAY_SPAWN: &[&str] = &[
     "gateway/src/connection/watches.rs",
     "gateway/src/spaces/reads.rs",
     "grid/src/client/commands.rs",
+    "grid/src/client/follower_reads.rs",
     "grid/src/cluster/elastic/requests.rs",
     "grid/src/cluster/spool_files.rs",
     "grid/src/replica/member/submission.rs",
@@ -58,6 +59,7 @@ const MAY_SPAWN: &[&str] = &[
     "apps/integrations/providers/src/sandbox/",
     "cli/platform/src/commands/cluster/join.rs",
     "cli/platform/src/commands/server/process.rs",
+    "cli/platform/src/commands/standby/watch.rs",
     "cli/platform/src/recovery/restore_partitions.rs",
     "cli/platform/src/supervise/child.rs",
     "cli/shared/src/streams.rs",
@@ -70,7 +72,7 @@ const MAY_SPAWN: &[&str] = &[
 const BROKEN_IN: &[(&str, &str)] = &[
     (
         "the_doctor_names_each_job_whose_database_or_table_is_missing",
-        "sql_writer sql_clock sql_retention sql_views log_archive audit_roots archive_by_age \
+        "sql_writer sql_clock sql_retention sql_safeguards sql_views log_archive audit_roots archive_by_age \
          archive_purge archive_reads archive_reload archive_copies",
     ),
     (
@@ -113,14 +115,30 @@ const BROKEN_IN: &[(&str, &str)] = &[
         "scheduled_backups_outlast_a_failing_store_and_a_dying_node",
         "backup",
     ),
+    (
+        "the_doctor_names_an_unusable_secret_and_its_service",
+        "secrets captcha",
+    ),
+    (
+        "the_doctor_names_a_transfer_that_fails_again_and_again",
+        "snapshot_transfers",
+    ),
+    (
+        "a_gateway_and_a_command_with_a_wrong_clock_use_the_grids_time",
+        "machine_clock",
+    ),
+    (
+        "a_node_serves_only_with_the_keys_of_the_grids_step_or_a_neighbouring_one",
+        "keys",
+    ),
 ];
 
 /// The jobs with a dependency that a restored grid runs before its release. They use only its own disks, processes and database,
-/// read public keys, or send traces.
+/// read public keys, verify a CAPTCHA, or send traces.
 const NOT_HELD: &str = "archive_by_age archive_copies archive_purge archive_reads archive_reload audit_log audit_roots autoscaler \
     autoscaler_driver clock_mark disk_reports gateway_certificate handover identity_keys log_archive operator_tokens \
     peer_certificates purchase_spool purchase_upload request_statistics snapshots sql_clock sql_retention sql_views sql_writer \
-    tracing video";
+    tracing video captcha keys machine_clock secrets snapshot_transfers sql_safeguards";
 
 /// The path and the code of each file of the server, without its tests.
 fn server_code() -> Vec<(String, String)> {

@@ -106,14 +106,28 @@ async fn archive_ends(database: &mut PgConnection) -> Vec<(i32, i64)> {
     rows.iter().map(|row| (row.get(0), row.get(1))).collect()
 }
 
+/// Moves to a day after the retention period. Nothing is deleted by a clock that has jumped, until an operator confirms it.
+async fn move_to_day(grid: &Grid, clock: &FaultyClocks, day: i64) {
+    let ahead_s = (RETENTION_DAYS + day) * DAY_S;
+    clock.set(NODES[0], ahead_s);
+    // A confirmation has no effect before the node has noticed the jump.
+    wait_for("the grid follows the clock", async || {
+        grid.run(&["clock", "confirm"]).done();
+        let health = grid.get("/health?time=true", person(1)).await;
+        let time: jiff::Timestamp = health["time"].as_str()?.parse().ok()?;
+        (time.as_second() > jiff::Timestamp::now().as_second() + ahead_s - DAY_S / 2).then_some(())
+    })
+    .await;
+}
+
 /// Waits on the day when a new snapshot is due until it is archived. The erased data expires one retention period after that snapshot,
 /// so a clock that skipped this day would postpone the expiry.
 async fn await_archived_snapshots(
-    clock: &FaultyClocks,
+    (grid, clock): (&Grid, &FaultyClocks),
     database: &mut PgConnection,
     erased_at: &[(i32, i64)],
 ) {
-    clock.set(NODES[0], (RETENTION_DAYS + SNAPSHOT_DAYS) * DAY_S);
+    move_to_day(grid, clock, SNAPSHOT_DAYS).await;
     let newer = "SELECT FROM log_snapshots WHERE partition = $1 AND log_index >= $2";
     for &(partition, index) in erased_at {
         wait_for(
@@ -244,18 +258,18 @@ async fn an_erased_user_is_in_no_file_or_table_after_the_retention_periods() {
     while !left.is_empty() {
         assert!(days < DAYS_MAX, "{days} days later: {left:?}");
         days += 1;
-        clock.set(NODES[0], (RETENTION_DAYS + days) * DAY_S);
+        move_to_day(&grid, &clock, days).await;
         if days == SNAPSHOT_DAYS {
-            await_archived_snapshots(&clock, &mut sql, &erased_at).await;
+            await_archived_snapshots((&grid, &clock), &mut sql, &erased_at).await;
         }
         tokio::time::sleep(DAY).await;
         left = files_with_traces(&data);
     }
     println!("{days} days later nothing is left in the nodes' files");
     if days < SNAPSHOT_DAYS {
-        await_archived_snapshots(&clock, &mut sql, &erased_at).await;
+        await_archived_snapshots((&grid, &clock), &mut sql, &erased_at).await;
     }
-    clock.set(NODES[0], (RETENTION_DAYS + ARCHIVED_DAYS_MAX) * DAY_S);
+    move_to_day(&grid, &clock, ARCHIVED_DAYS_MAX).await;
     follow_clock(&grid).await;
     // The archive is pruned once a minute.
     wait_for("nothing is left in the tables", async || {

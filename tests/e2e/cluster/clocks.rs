@@ -1,16 +1,19 @@
-//! Clock jumps: on one machine while its node leads, and on a machine that all nodes share while the grid is stopped.
+//! Suspensions and clock jumps: on one machine while its node leads, and on a machine that all nodes share while the grid is stopped.
 
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use grid_core::SlotLayout;
+use nix::sys::signal::Signal;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::cluster::network_faults::LoadedCluster;
+use crate::support::link::LinkState;
 use crate::support::nodes::{NODES, Nodes};
 use crate::support::preload;
-use crate::support::{person, text, wait_for};
+use crate::support::{Grid, grid_command, jobs, person, ready_line, text, wait_for};
 
 const HOUR_S: i64 = 3_600;
 pub(crate) const DAY_S: i64 = 24 * HOUR_S;
@@ -18,36 +21,7 @@ const MONTH_S: i64 = 30 * DAY_S;
 /// The number of holds that shows that the grid makes progress, and which clock it follows.
 const PROGRESS_HOLDS: usize = 25;
 
-/// A preload library that adds an offset in seconds, read from a file, to the wall clock. Other clocks are unchanged.
-const FAULTY_CLOCK: &str = r#"
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <fcntl.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <sys/mman.h>
-#include <time.h>
-#include <unistd.h>
-
-static int (*real)(clockid_t, struct timespec *);
-static volatile const int64_t *ahead_s;
-
-__attribute__((constructor)) static void begin(void) {
-    const char *path = getenv("FAULTY_CLOCK");
-    int file = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-    if (file < 0) return;
-    void *page = mmap(NULL, sizeof *ahead_s, PROT_READ, MAP_SHARED, file, 0);
-    if (page != MAP_FAILED) ahead_s = page;
-    close(file);
-}
-
-int clock_gettime(clockid_t clock, struct timespec *now) {
-    if (!real) real = (int (*)(clockid_t, struct timespec *))dlsym(RTLD_NEXT, "clock_gettime");
-    int result = real(clock, now);
-    if (result == 0 && clock == CLOCK_REALTIME && ahead_s) now->tv_sec += *ahead_s;
-    return result;
-}
-"#;
+const FAULTY_CLOCK: &str = include_str!("../support/faulty_clock.c");
 
 /// Controls the wall clocks of nodes.
 pub(crate) struct FaultyClocks {
@@ -99,11 +73,20 @@ impl FaultyClocks {
 
     /// Sets a node's clock `ahead_s` seconds ahead of the real time, with immediate effect.
     pub(crate) fn set(&self, node: u64, ahead_s: i64) {
+        self.write(node, &ahead_s.to_ne_bytes());
+    }
+
+    /// Lets time pass for a node as if its machine had been suspended.
+    fn suspend(&self, node: u64, seconds: i64) {
+        self.write(node, &seconds.to_ne_bytes().repeat(2));
+    }
+
+    fn write(&self, node: u64, bytes: &[u8]) {
         // Written in place, because the node keeps using this file.
         let control = std::fs::File::options()
             .write(true)
             .open(self.control(node));
-        let written = control.and_then(|file| file.write_all_at(&ahead_s.to_ne_bytes(), 0));
+        let written = control.and_then(|file| file.write_all_at(bytes, 0));
         written.expect("written");
     }
 }
@@ -179,6 +162,106 @@ async fn a_leaders_clock_that_jumps_an_hour_ends_no_hold_and_no_auction_early_or
     }
     // Every hold is still there.
     cluster.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_suspended_leader_has_no_lease_and_serves_no_expired_entry() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let Some(clocks) = FaultyClocks::build(folder.path()) else {
+        return;
+    };
+    let nodes = clocks.start_nodes().await;
+    nodes.run(&NODES, &["space", "create", "sessions"]).done();
+    nodes
+        .run(
+            &NODES,
+            &["space", "put", "sessions", "ann", "1", "--ttl=10m"],
+        )
+        .done();
+    let read = async |node: u64, query: &str| {
+        let url = format!("{}/v1/spaces/sessions/entries/ann{query}", nodes.url(node));
+        let request = http_client::plain()
+            .get(url)
+            .header("x-user-id", person(1).to_string());
+        request.send().await.expect("an answer").status().as_u16()
+    };
+    for node in NODES {
+        wait_for("the node has the entry", async || {
+            (read(node, "?stale=true").await == 200).then_some(())
+        })
+        .await;
+    }
+    // Each node finds its peers gone when it wakes, and one of them has led the entry's partition until a moment ago.
+    nodes.set_all_links(LinkState::Silent);
+    for node in NODES {
+        nodes.signal(node, Signal::SIGSTOP);
+        clocks.suspend(node, HOUR_S);
+        nodes.signal(node, Signal::SIGCONT);
+    }
+    let latest = futures_util::future::join_all(NODES.map(|node| read(node, ""))).await;
+    assert!(latest.iter().all(|status| *status >= 500), "{latest:?}");
+    for node in NODES {
+        assert_eq!(read(node, "?stale=true").await, 404);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gateway_and_a_command_with_a_wrong_clock_use_the_grids_time() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let Some(clocks) = FaultyClocks::build(folder.path()) else {
+        return;
+    };
+    let data = folder.path().join("data");
+    let running = Grid::up_with(&data, &["--no-database", "--nodes=1"]);
+    clocks.set(NODES[0], -MONTH_S);
+    let node = format!("--nodes=127.0.0.1:{}", super::gateways::first_port(&data));
+    let mut gateway = grid_command();
+    gateway
+        .args([
+            "--json",
+            "gateway",
+            &node,
+            "--listen=127.0.0.1:0",
+            "--supervised",
+            "--data-dir",
+        ])
+        .arg(&data);
+    // A supervised gateway ends with its standard input, also if the test fails.
+    let gateway = gateway
+        .envs(clocks.environment())
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped());
+    let mut gateway = gateway.spawn().expect("the binary is built");
+    let ready = ready_line(&mut gateway);
+    let mut create = grid_command();
+    create.args([
+        "--json",
+        "--url",
+        text(&ready["gateway"]),
+        "auction",
+        "create",
+        "Clock",
+    ]);
+    let output = create
+        .args(["--starting-price=10.00", "--duration=30m"])
+        .envs(clocks.environment())
+        .output();
+    let output = output.expect("the binary is built");
+    assert!(output.status.success(), "{output:?}");
+    let created: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let shown = running
+        .run(&["auction", "show", text(&created["auction_id"])])
+        .done();
+    assert_eq!(shown["status"], "open");
+    let finding = jobs::await_failing(|arguments| running.run(arguments), "machine_clock").await;
+    assert!(
+        text(&finding["cause"]).contains("2592000 s behind"),
+        "{finding}"
+    );
+    clocks.set(NODES[0], 0);
+    jobs::await_repaired(|arguments| running.run(arguments), "machine_clock").await;
+    gateway.wait().expect("our child");
+    running.stop().await;
 }
 
 /// Stops all nodes, and starts them with their machine's clock `ahead_s` seconds ahead.

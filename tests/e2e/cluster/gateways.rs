@@ -187,7 +187,7 @@ async fn the_clients_of_a_killed_gateway_resume_at_another_with_their_cursors() 
 }
 
 /// The peer port of the grid's first node.
-fn first_port(data: &Path) -> u64 {
+pub(super) fn first_port(data: &Path) -> u64 {
     let file = std::fs::read(data.join("grid.json")).expect("written");
     let file: Value = serde_json::from_slice(&file).expect("JSON");
     file["nodes"][0]["raft_port"].as_u64().expect("a port")

@@ -227,12 +227,14 @@ async fn a_skipped_command_and_deadline_stay_skipped_in_replicas_restores_and_th
     for name in ["second", "third"] {
         let grid = Grid::up_with(path(name).as_ref(), &["--no-database"]);
         assert_eq!(state(&grid), before, "{name}");
-        let status = show(&grid, &ending)["status"].take();
+        let suspended = show(&grid, &ending);
         grid.run(&["partition", "resume", &ending]).done();
-        wait_for("the resumed auction ends", async || {
-            (show(&grid, &ending)["status"] != status).then_some(())
+        // Its end fell into the outage before the restore.
+        let extended = wait_for("the resumed auction is extended", async || {
+            Some(show(&grid, &ending)).filter(|now| now["end_time"] != suspended["end_time"])
         })
         .await;
+        assert_eq!(extended["status"], suspended["status"], "{name}");
     }
     database.stop().await.expect("stops");
 }

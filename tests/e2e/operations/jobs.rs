@@ -10,6 +10,7 @@ use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use super::metrics::Scrape;
 use crate::storage::restores::server;
+use crate::support::nodes::{NODES, Nodes};
 use crate::support::{Grid, has_media_server, jobs, person, text, wait_for};
 
 /// The public key of RFC 8037, appendix A.
@@ -65,6 +66,7 @@ async fn break_the_tables_of_maintenance(grid: &Grid, url: &str) {
     for (name, table) in [
         ("log_archive", "log_snapshots"),
         ("audit_roots", "audit_root"),
+        ("sql_safeguards", "grid_safeguards"),
     ] {
         rename_table(url, table, "hidden").await;
         make_a_change(grid).await;
@@ -243,4 +245,92 @@ async fn the_doctor_names_each_job_whose_files_are_unusable() {
     }
     await_quiet_doctor(&grid).await;
     grid.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_doctor_names_an_unusable_secret_and_its_service() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let (secret, config) = (
+        folder.path().join("captcha.secret"),
+        folder.path().join("grid.toml"),
+    );
+    fs::write(&secret, "old").expect("written");
+    // Nothing listens at port 1.
+    let settings = format!(
+        "[gateway.identity]\nmode = 'token'\nguests_may_buy = true\n[gateway.edge]\nexempt = []\n[captcha]\nprovider = 'turnstile'\nsite_key = 'key'\n\
+         secret_file = '{}'\nverify_url = 'http://127.0.0.1:1/'\n",
+        secret.display()
+    );
+    fs::write(&config, settings).expect("written");
+    let config = format!("--config={}", config.display());
+    let grid = Grid::up_without_defaults(
+        &folder.path().join("data"),
+        &["--nodes=1", "--partitions=1", "--no-database", &config],
+        &[],
+    );
+
+    fs::write(&secret, "").expect("written");
+    await_failing(&grid, "secrets", "captcha.secret: a file is empty").await;
+    fs::write(&secret, "new").expect("written");
+    await_quiet_doctor(&grid).await;
+
+    let guest = http_client::plain().post(format!("{}/v1/guests", grid.gateway(0)));
+    let admitted = guest
+        .json(&json!({"captcha": "solved"}))
+        .send()
+        .await
+        .expect("an answer");
+    assert!(admitted.status().is_success(), "{admitted:?}");
+    await_failing(&grid, "captcha", "on node 1").await;
+    grid.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_doctor_names_a_transfer_that_fails_again_and_again() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let nodes = Nodes::start(folder.path(), "--no-database").await;
+    nodes.set_reachable(3, false);
+    let obstacles = [0, 1, 2, 3].map(|number| {
+        nodes
+            .node_directory(3)
+            .join(format!("snapshots/p{number}/incoming.part"))
+    });
+    for obstacle in &obstacles {
+        fs::create_dir(obstacle).expect("created");
+    }
+    wait_for(
+        "node 3 has missed entries that the others have purged",
+        async || {
+            nodes.run(
+                &[1, 2],
+                &["auction", "create", "Clock", "--starting-price=10"],
+            );
+            nodes.run(&[1, 2], &["snapshot", "take"]);
+            let (own, others) = (nodes.status(3).await?, nodes.status(1).await?);
+            let index = |status: &Value, node: usize, partition: usize, name: &str| {
+                status["nodes"][node - 1]["status"]["replicas"][partition][name].as_u64()
+            };
+            let is_purged = |partition| {
+                [1, 2].iter().all(|node| {
+                    index(&others, *node, partition, "purged_index")
+                        > index(&own, 3, partition, "last_log_index")
+                })
+            };
+            (0..4).any(is_purged).then_some(())
+        },
+    )
+    .await;
+    nodes.set_reachable(3, true);
+    let run = |arguments: &[&str]| nodes.run(&NODES, arguments);
+    let finding = jobs::await_failing(run, "snapshot_transfers").await;
+    assert!(
+        finding["evidence"]
+            .to_string()
+            .contains("on node 3: partition"),
+        "{finding}"
+    );
+    for obstacle in &obstacles {
+        fs::remove_dir(obstacle).expect("removed");
+    }
+    jobs::await_repaired(run, "snapshot_transfers").await;
 }

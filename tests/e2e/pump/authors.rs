@@ -44,6 +44,7 @@ async fn act_as_users(grid: &Grid) -> Vec<String> {
     let euro = json!({"amount": "1.00", "currency": "EUR"});
     for (path, body) in [
         ("/v1/sales/cancel", json!({"event_id": event})),
+        ("/v1/shows/delete", json!([event])),
         ("/v1/saleroom/cancel", json!({"sale_id": unknown})),
         (
             "/v1/orders/give-back",
@@ -80,6 +81,7 @@ async fn act_as_users(grid: &Grid) -> Vec<String> {
     vec![
         format!("{buyer} cancel_event {event} forbidden"),
         format!("{host} cancel_event {event} ok"),
+        format!("{buyer} delete_event {event} forbidden"),
         format!("{buyer} cancel_sale {unknown} %"),
         format!("{buyer} return_tickets {event}/{unknown} %"),
         format!("{buyer} refund_order {event}/{unknown} %"),

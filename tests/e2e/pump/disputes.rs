@@ -185,7 +185,7 @@ async fn sql_has_the_live_lot(data_dir: &Path) {
             "elsewhere.mp4 6 02:00:00 64",
         ),
         (
-            "concat_ws(' ', kind, number, paddle, previous_paddle, amount, reason) FROM sale_corrections WHERE number = 2",
+            "concat_ws(' ', kind, number, paddle, previous_paddle, amount, reason) FROM sale_corrections WHERE kind = 'buyer' AND number = 2",
             "buyer 2 77 1 260.00 Misheard",
         ),
         ("paddles::text FROM report_sale_results", "4"),

@@ -3,4 +3,5 @@
 pub(crate) mod guest_flood;
 mod operators;
 mod rotation;
+mod stale_keys;
 pub(crate) mod tls;

@@ -11,6 +11,30 @@ fn assert_fails(outcome: &Outcome, code: i32, words: &str) {
     );
 }
 
+fn copy_list_and_retry_dead_jobs(
+    run: impl Fn(&str) -> Outcome,
+    file: impl Fn(&str, &str) -> String,
+) {
+    run("create queue --attempts=3").done();
+    let kinds = "key,value,kind\na,1,dead\nb,2,Dead\nc,3,result\nd,4,\n";
+    run(&format!("import queue {}", file("kinds.csv", kinds))).done();
+    let saved = file("kinds.jsonl", "");
+    run(&format!("export queue --out {saved}")).done();
+    run(&format!("import queue {saved}")).done();
+    assert_eq!(run("describe queue").done()["status"]["dead"], 2);
+    assert_eq!(
+        run("query queue --state=dead").done()["items"][1]["key"],
+        "b"
+    );
+    assert_fails(&run("retry queue --prefix=a"), 2, "--all");
+    assert_fails(&run("retry queue c"), 1, "no dead job");
+    assert_eq!(run("retry queue a").done()["retried"], 1);
+    assert_eq!(run("retry queue --all").done()["retried"], 1);
+    assert_eq!(run("describe queue").done()["status"]["waiting"], 3);
+    assert_fails(&run("alter queue --evict"), 1, "creation");
+    run("drop queue --yes").done();
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operator_defines_fills_copies_and_drops_a_closed_space() {
     let folder = tempfile::tempdir().expect("temporary directory");
@@ -87,6 +111,8 @@ async fn an_operator_defines_fills_copies_and_drops_a_closed_space() {
         "{copy}"
     );
     assert_eq!(run("delete twin 0007").done()["deleted"], true);
+
+    copy_list_and_retry_dead_jobs(run, file);
 
     assert_fails(
         &run("alter people --drop-index=zip,n"),

@@ -4,6 +4,7 @@ import { EventEmitter, getEventListeners, once } from "node:events";
 import process from "node:process";
 import { WebSocket } from "ws";
 import "./client_faults.js";
+import "./client_lineage.js";
 import "./client_routing.js";
 import { errorOf, Spacegrid, trusted } from "./spacegrid.js";
 import { Space } from "./spaces.js";

@@ -217,7 +217,47 @@ async fn failover(grid: &Grid) -> Result<(), Error> {
     Ok(())
 }
 
-async fn javascript(grid: &Grid, folder: &Path) {
+/// Whether it is given the lineage or meets it first, a client stays away from the other grid.
+async fn unrelated_grid(grid: &Grid, other: &Grid) -> Result<(), Error> {
+    let health = http_client::plain().get(format!("{}/health?lineage", grid.gateway(0)));
+    let health = health
+        .send()
+        .await
+        .expect("served")
+        .text()
+        .await
+        .expect("a body");
+    let health: Value = serde_json::from_str(&health).expect("JSON");
+    let given = Gateways::new([other.gateway(0), grid.gateway(0)])?
+        .with_lineage(crate::support::text(&health["lineage"]));
+    let identity = || Identity::trusted(person(1));
+    let client = SharedClient::connect_within(given, identity(), TIMEOUT).await?;
+    client.space::<u8>("jobs").write("lineage", &1).await?;
+
+    let target = Gateways::new([grid.gateway(0)])?
+        .authority(0)
+        .parse()
+        .expect("an address");
+    let other_target = Gateways::new([other.gateway(0)])?
+        .authority(0)
+        .parse()
+        .expect("an address");
+    let links = [Link::new(target).await, Link::new(other_target).await];
+    let met = Gateways::new(
+        links
+            .each_ref()
+            .map(|link| format!("ws://{}", link.address)),
+    )?;
+    links[1].set(LinkState::Refused);
+    SharedClient::connect_within(met.clone(), identity(), TIMEOUT).await?;
+    links[0].set(LinkState::Refused);
+    links[1].set(LinkState::Open);
+    let strayed = SharedClient::connect_within(met, identity(), Duration::from_secs(1)).await;
+    assert!(strayed.is_err(), "the client uses an unrelated grid");
+    Ok(())
+}
+
+async fn javascript(grid: &Grid, other: &Grid, folder: &Path) {
     let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let tools = project.join("target/lint/node_modules");
     if !tools.join("ws").exists() {
@@ -235,6 +275,7 @@ async fn javascript(grid: &Grid, folder: &Path) {
     std::fs::write(folder.join("main.js"), include_str!("clients.js")).expect("written");
     for (source, name) in [
         ("tests/e2e/spaces", "client_faults.js"),
+        ("tests/e2e/spaces", "client_lineage.js"),
         ("tests/e2e/spaces", "client_routing.js"),
         ("client/npm", "node.js"),
         ("client/npm", "routing.js"),
@@ -248,7 +289,7 @@ async fn javascript(grid: &Grid, folder: &Path) {
     let mut node = Command::new("node");
     node.arg(folder.join("main.js"))
         .arg(format!("http://{closed}"))
-        .arg(grid.gateway(0));
+        .args([grid.gateway(0), other.gateway(0)]);
     let output = timeout(TIMEOUT, node.kill_on_drop(true).output()).await;
     let output = output.expect("Node.js exits").expect("Node.js starts");
     assert!(
@@ -275,8 +316,16 @@ async fn the_rust_and_javascript_clients_use_spaces_across_lost_connections() {
     let held = timeout(TIMEOUT, Box::pin(locks_and_workers(&client.space("jobs")))).await;
     held.expect("in time").expect("locks and workers");
     assert!(client.whoami().await.expect("a caller").user.is_some());
+    let other = Grid::up_with(
+        &folder.path().join("other"),
+        &["--no-database", "--nodes=1"],
+    );
+    Box::pin(unrelated_grid(&grid, &other))
+        .await
+        .expect("lineages");
     let failed_over = timeout(TIMEOUT, Box::pin(failover(&grid))).await;
     failed_over.expect("in time").expect("failover");
-    javascript(&grid, folder.path()).await;
+    javascript(&grid, &other, folder.path()).await;
+    other.stop().await;
     grid.stop().await;
 }

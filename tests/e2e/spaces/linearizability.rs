@@ -376,15 +376,15 @@ async fn inject(nodes: &mut Nodes, history: &History, fault: Fault, key: usize) 
     history.await_progress().await;
 }
 
-/// Otherwise the history would not cover the reads that a gateway answers under its own node's lease.
-async fn await_direct_reads(nodes: &Nodes) {
+/// Otherwise the history would not cover the reads that a gateway answers from its own node's replica.
+async fn await_local_reads(nodes: &Nodes, counter: &str) {
     let http = http_client::plain();
-    wait_for("a read takes the short path", async || {
+    wait_for(counter, async || {
         for node in NODES {
             let request = http.get(format!("{}/metrics", nodes.url(node)));
             let response = request.send().await.ok()?;
             let text = response.text().await.ok()?;
-            let (_, count) = text.split_once("\ngateway_direct_reads_total ")?;
+            let (_, count) = text.split_once(&format!("\n{counter} "))?;
             if !count.starts_with('0') {
                 return Some(());
             }
@@ -431,7 +431,9 @@ async fn a_space_is_linearizable_under_faults_and_its_stale_reads_are_not() {
         clients.push(tokio::spawn(keep_reading(Arc::clone(&history), caller)));
     }
     history.await_progress().await;
-    Box::pin(await_direct_reads(&nodes)).await;
+    for counter in ["gateway_direct_reads_total", "gateway_follower_reads_total"] {
+        Box::pin(await_local_reads(&nodes, counter)).await;
+    }
     let faults = [
         Fault::CutOff,
         Fault::Pause,

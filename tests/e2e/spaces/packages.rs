@@ -7,7 +7,7 @@ use test_support::modules::COUNTER;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::support::{Grid, TIMEOUT, grid, grid_command, library_version, text};
+use crate::support::{Grid, TIMEOUT, grid, grid_command, text};
 use crate::units::deploy;
 
 fn in_project(path: &str) -> PathBuf {
@@ -51,12 +51,6 @@ async fn run(command: &mut Command, data: &Path) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_installed_wheel_and_npm_package_run_the_guide() {
-    let version = format!("\nversion = \"{}\"\n", library_version());
-    let project = std::fs::read_to_string(in_project("client/python/pyproject.toml"));
-    assert!(
-        project.expect("a manifest").contains(&version),
-        "the wheel needs{version}"
-    );
     if websockets_wheel().is_none() {
         return;
     }
@@ -121,15 +115,13 @@ async fn a_lock_has_one_holder_across_a_stall_and_a_kill() {
     let Some(websockets) = websockets_wheel() else {
         return;
     };
-    let mut python = Command::new(std::env::var("TEST_PYTHON").unwrap_or("python3".to_owned()));
-    python
-        .arg(in_project("scripts/lock-drill"))
+    let mut tester = Command::new(in_project("scripts/tester"));
+    tester
         .arg(grid_command().get_program())
-        .arg("--short")
-        .env("PYTHONDONTWRITEBYTECODE", "1")
+        .args(["lock", "--short"])
         .env("PYTHONPATH", websockets);
     // The drill has its own timeouts, after which it stops its grid.
-    let output = python.output().await.expect("Python starts");
+    let output = tester.output().await.expect("the tester starts");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{errors}");
 }

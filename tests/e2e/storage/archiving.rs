@@ -286,6 +286,8 @@ async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes()
     let later = [(preload.0, &*preload.1), (clock.0, &*clock.1), by_age];
     let grid = Grid::up_with_env(&data, &arguments, &later);
     wait_for("the pack is written", async || {
+        // Until then the grid goes on by its own time.
+        grid.run(&["clock", "confirm"]);
         let count = "SELECT count(*) FROM packs LEFT JOIN events ON event_id = entity
                      WHERE event_id IS NOT NULL OR sale_words IS NOT NULL";
         let packs = sqlx::query_scalar(count).fetch_one(&mut sql);

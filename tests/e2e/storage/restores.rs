@@ -258,7 +258,7 @@ async fn a_stopped_grid_is_restored_from_the_database_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restore_needs_consent_to_possible_loss_and_fences_the_old_grid() {
+async fn a_restore_needs_consent_to_possible_loss_and_retires_the_old_grid() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(database) = server(folder.path()).await else {
         return;
@@ -294,17 +294,13 @@ async fn a_restore_needs_consent_to_possible_loss_and_fences_the_old_grid() {
 
     // The grid that was presumed lost starts again.
     let old = Grid::up_with(&place("first"), &with_database);
-    buy(&old, &event_id, 5, 1).await;
-    wait_for("the old grid's pumps are refused", async || {
-        let status = old.run(&["pump", "status"]).done();
-        let writers = status["partitions"].as_array().expect("a list").clone();
-        let refused = |writer: &Value| {
-            let error = writer["last_error"].as_str().unwrap_or_default();
-            writer["state"] == "stopped" && error.contains("a restore has replaced this grid")
-        };
-        writers.iter().all(refused).then_some(())
-    })
-    .await;
+    let findings = old.run(&["doctor"]).json["findings"].to_string();
+    assert!(findings.contains("grid_retired"), "{findings}");
+    old.stop().await;
+    // The retirement needs no database.
+    let old = Grid::up_with(&place("first"), &["--no-database"]);
+    let refused = old.run(&["event", "show", &event_id]);
+    assert!(refused.json.to_string().contains("retired"), "{refused:?}");
     drop(old);
 
     let mistyped = [&keys[..], &["--until=2016-01-01T00:00:00Z"]].concat();

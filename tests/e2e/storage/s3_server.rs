@@ -1,5 +1,6 @@
 //! A SeaweedFS server on loopback with one bucket, behind a proxy that injects the faults of a network.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -30,6 +31,8 @@ const SERVERS: [&str; 4] = ["master", "volume", "filer", "s3"];
 const OPTIONS: &str = "server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none -s3 -s3.port.iceberg=0 \
     -s3.config=s3.json -filer.localSocket=filer.sock -s3.localSocket=s3.sock -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0";
 const SIGNATURE_LIFE: Duration = Duration::from_secs(600);
+const SIGNATURE_LIFE_S_MAX: i64 = 7 * 86_400;
+const CLOCK_SKEW_S_MAX: i64 = 15 * 60;
 
 #[derive(Default)]
 pub(crate) struct Faults {
@@ -73,6 +76,80 @@ fn signed_without_checksum(url: &str) -> String {
     signed.into()
 }
 
+/// The rules of Amazon's query string authentication (Signature Version 4) that SeaweedFS does not enforce. It verifies the
+/// signature itself.
+fn broken_rule(url: &str, headers: &HeaderMap) -> Option<String> {
+    let url: reqwest::Url = url.parse().expect("a URL");
+    let query: BTreeMap<_, _> = url.query_pairs().collect();
+    let parameter = |name: &str| {
+        query
+            .get(format!("X-Amz-{name}").as_str())
+            .map(ToString::to_string)
+            .unwrap_or_default()
+    };
+    let signed = parameter("SignedHeaders");
+    let must_be_signed = |name: &&str| {
+        ["host", "content-md5", "content-type"].contains(name) || name.starts_with("x-amz-")
+    };
+    let mut names = headers
+        .keys()
+        .map(header::HeaderName::as_str)
+        .filter(must_be_signed);
+    if let Some(name) = names.find(|name| signed.split(';').all(|one| one != *name)) {
+        return Some(format!("the header {name} is not signed"));
+    }
+    let (date, life_s) = (
+        parameter("Date"),
+        parameter("Expires").parse::<i64>().unwrap_or(0),
+    );
+    let signed_at = date.parse::<jiff::Timestamp>().unwrap_or_default();
+    let age_s = jiff::Timestamp::now().duration_since(signed_at).as_secs();
+    let scope = format!(
+        "/{}/{REGION}/s3/aws4_request",
+        date.get(..8).unwrap_or_default()
+    );
+    let rules = [
+        (
+            parameter("Algorithm") == "AWS4-HMAC-SHA256",
+            "the algorithm is wrong",
+        ),
+        (
+            signed.split(';').is_sorted(),
+            "the signed headers are not sorted",
+        ),
+        (
+            parameter("Credential").ends_with(&scope),
+            "the scope is not of this day and region",
+        ),
+        (
+            (1..=SIGNATURE_LIFE_S_MAX).contains(&life_s),
+            "the lifetime is invalid",
+        ),
+        (
+            (-CLOCK_SKEW_S_MAX..=life_s).contains(&age_s),
+            "the request has expired, or is not yet valid",
+        ),
+        (
+            !headers.contains_key(header::AUTHORIZATION),
+            "it has two signatures",
+        ),
+    ];
+    rules
+        .iter()
+        .find(|(holds, _)| !holds)
+        .map(|(_, rule)| (*rule).to_owned())
+}
+
+#[test]
+fn the_proxy_rejects_a_header_that_amazon_wants_signed() {
+    let url = signed_without_checksum("http://127.0.0.1/backups/one");
+    assert_eq!(broken_rule(&url, &HeaderMap::new()), None);
+    for name in ["content-md5", "x-amz-acl"] {
+        let headers = HeaderMap::from_iter([(header::HeaderName::from_static(name), 1.into())]);
+        assert!(broken_rule(&url, &headers).is_some_and(|rule| rule.contains(name)));
+    }
+}
+
 async fn forward(
     State((port, faults)): State<(u16, Arc<Faults>)>,
     request: Request,
@@ -86,9 +163,9 @@ async fn forward(
         return (StatusCode::BAD_REQUEST, HeaderMap::new(), Bytes::new());
     }
     let mut url = format!("http://127.0.0.1:{port}{}", head.uri);
-    // As Amazon does. SeaweedFS accepts an unsigned checksum.
-    if head.method == Method::PUT && !url.contains("X-Amz-SignedHeaders=content-md5") {
-        return (StatusCode::FORBIDDEN, HeaderMap::new(), Bytes::new());
+    if let Some(rule) = broken_rule(&url, &head.headers) {
+        let error = format!("<Error><Code>AccessDenied</Code><Message>{rule}</Message></Error>");
+        return (StatusCode::FORBIDDEN, HeaderMap::new(), error.into());
     }
     if url.contains(ACCESS_KEY) && faults.rejects_first_key.load(Ordering::SeqCst) {
         return (StatusCode::FORBIDDEN, HeaderMap::new(), Bytes::new());

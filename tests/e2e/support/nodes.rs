@@ -175,6 +175,16 @@ impl Nodes {
         }
     }
 
+    /// Starts a node with one more argument, this time only.
+    pub(crate) fn run_node_with(&mut self, id: u64, argument: &str) {
+        self.arguments
+            .entry(id)
+            .or_default()
+            .push(argument.to_owned());
+        self.run_node(id);
+        self.arguments.entry(id).or_default().pop();
+    }
+
     /// Starts a node, or starts it again after it was killed.
     pub(crate) fn run_node(&mut self, id: u64) {
         let log = std::fs::File::options()

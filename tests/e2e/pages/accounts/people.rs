@@ -3,6 +3,7 @@
 
 mod account;
 pub(crate) mod phone;
+mod registration;
 
 use serde_json::json;
 

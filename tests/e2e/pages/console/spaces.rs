@@ -39,6 +39,18 @@ pub(super) async fn browse(grid: &Grid, page: &mut Page) {
     confirm(page, "is deleted", "Deleted").await;
     page.until(&listed("No entries match")).await;
 
+    let dead = r#"{"key":"job","value":{"n":17},"kind":"dead"}"#;
+    std::fs::write(&file, dead).expect("written");
+    grid.run(&["space", "import", "notes", path]).done();
+    page.eval("document.getElementById('space-state').value = 'dead'")
+        .await;
+    click(page, "#space-query .primary").await;
+    page.until(&listed("Retry")).await;
+    assert_accessible(page, "spaces-dead").await;
+    click(page, "[data-action=retry-entry]").await;
+    confirm(page, "all its attempts", "waits for a worker").await;
+    page.until(&listed("No entries match")).await;
+
     let partial = "const real = fetch; window.fetch = async (url, ...rest) => String(url).includes('/entries?') \
         ? Response.json({items: [], next: null, is_partial: true, missing_partitions: 2}) : real(url, ...rest);";
     page.eval(&format!("(() => {{ {partial} }})(), 0")).await;

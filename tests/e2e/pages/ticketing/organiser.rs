@@ -22,14 +22,14 @@ const PRICES: [(&str, &str); 5] = [
 ];
 
 /// Waits until an element exists, possibly after a navigation, and contains these words.
-async fn sees(page: &mut Page, id: &str, words: &str) {
+pub(super) async fn sees(page: &mut Page, id: &str, words: &str) {
     let there = format!("document.getElementById('{id}')");
     page.until(&format!("{there} && {}", has_text(id, words)))
         .await;
 }
 
 /// Fills in a field once the page has created it.
-async fn enter(page: &mut Page, id: &str, typed: &str) {
+pub(super) async fn enter(page: &mut Page, id: &str, typed: &str) {
     page.until(&format!("document.getElementById('{id}')"))
         .await;
     fill(page, id, typed).await;
@@ -38,7 +38,7 @@ async fn enter(page: &mut Page, id: &str, typed: &str) {
         .await;
 }
 
-async fn confirm_dialog(page: &mut Page) {
+pub(super) async fn confirm_dialog(page: &mut Page) {
     click(page, "#question-yes").await;
     page.until("!document.querySelector('dialog.question')")
         .await;
@@ -57,7 +57,7 @@ async fn choose_file(page: &mut Page, id: &str, content: &str) {
     page.eval(&chosen).await;
 }
 
-async fn mail_to(sandbox: &str, address: &str, subject: &str) -> Value {
+pub(super) async fn mail_to(sandbox: &str, address: &str, subject: &str) -> Value {
     wait_for(subject, async || {
         let mails = http_client::plain()
             .get(format!("{sandbox}/mail.json"))
@@ -72,7 +72,7 @@ async fn mail_to(sandbox: &str, address: &str, subject: &str) -> Value {
 }
 
 /// Returns the event's ID.
-async fn the_event_is_made(host: &mut Page) -> String {
+pub(super) async fn the_event_is_made(host: &mut Page) -> String {
     let begins = in_hours(24 * 90);
     let details = [
         ("field-name", "Midnight at the club"),
@@ -149,7 +149,7 @@ async fn select_in_gallery(host: &mut Page, rows: &str, seats: &str) {
 }
 
 /// Buys the best seats of the gallery, and confirms the email address. Returns the sandbox's URL.
-async fn buy(phone: &mut Page, count: usize, address: &str) -> String {
+pub(super) async fn buy(phone: &mut Page, count: usize, address: &str) -> String {
     await_event_page(phone).await;
     enter(phone, "section", "Gallery").await;
     enter(phone, "quantity", &count.to_string()).await;
@@ -185,7 +185,7 @@ async fn the_front_row_is_taken_out(host: &mut Page) {
     assert_usable(host).await;
 }
 
-async fn the_counter_sells(host: &mut Page) {
+pub(super) async fn the_counter_sells(host: &mut Page) {
     click(host, "#org-run").await;
     host.until("document.getElementById('box-tabs')?.hidden === false")
         .await;

@@ -313,11 +313,11 @@ async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
     grid.stop().await;
 }
 
-/// Sets whether the sandbox rejects refunds.
-async fn set_rejects_refunds(provider: &str, rejects: bool) {
+/// Replaces the sandbox's behaviour.
+pub(super) async fn set_behaviour(provider: &str, behaviour: &Value) {
     let response = http_client::plain()
         .post(format!("{provider}/behaviour"))
-        .json(&json!({"refuses_refunds": rejects}))
+        .json(behaviour)
         .send();
     let response = response.await.expect("the sandbox");
     assert!(response.status().is_success(), "{response:?}");
@@ -341,7 +341,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
         .eval("document.querySelector('#events h2 a').pathname.split('/')[2]")
         .await;
     let event = event.as_str().expect("an event").to_owned();
-    set_rejects_refunds(&provider, true).await;
+    set_behaviour(&provider, &json!({"refuses_refunds": true})).await;
     press(&mut ann, "Return").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&has_text("past", "failed. The organiser")).await;
@@ -413,7 +413,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     ann.screenshot("ticket-9-cancelled.png").await;
     click(&mut host, "#tab-activity").await;
     host.until(&has_text("needing", "failed")).await;
-    set_rejects_refunds(&provider, false).await;
+    set_behaviour(&provider, &json!({})).await;
     click(&mut host, "#needing [data-deed=retry]").await;
     click(&mut host, "#question-yes").await;
     host.until(&shows("#needing > li", 0)).await;

@@ -62,7 +62,10 @@ const FEATURES: &str = concat!(
 fn every_row_of_the_table_of_secrets_is_accounted_for() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let page = std::fs::read_to_string(root.join("docs/operating/secrets.md")).expect("a page");
-    let rows = page.lines().filter(|line| line.starts_with('|')).skip(2);
+    let rows = page
+        .lines()
+        .skip(4)
+        .take_while(|line| line.starts_with('|'));
     let listed: BTreeSet<&str> = rows.map(|row| row.split('`').nth(1).expect(row)).collect();
     let mut known = BTreeSet::from(OWN_STEPS);
     known.extend(RELOADED.map(|(row, _)| row));
@@ -224,6 +227,14 @@ async fn await_true(sql: &mut PgConnection, query: &'static str) {
 
 async fn rotate_database_password(site: &Site, sql: &mut PgConnection, url: &str) {
     await_true(sql, "SELECT count(*) > 0 FROM audit_key").await;
+    site.write("database", &url.replace("spacegrid@", "rotating:typo@"));
+    wait_for("the doctor names the wrong password", async || {
+        let findings = site.run(&["doctor", "--no-grace"]).await.json.to_string();
+        findings
+            .contains("--database-url-file: the user or the password is wrong")
+            .then_some(())
+    })
+    .await;
     execute(sql, "ALTER ROLE rotating PASSWORD 'new'").await;
     site.write("database", &url.replace("spacegrid@", "rotating:new@"));
     let disconnect = "CREATE TEMPORARY TABLE rotated AS SELECT now() AS moment; \
@@ -368,5 +379,9 @@ async fn secrets_rotate_under_load_and_only_withdrawn_credentials_fail() {
     nodes.kill(1);
     nodes.run_node(1);
     assert_ne!(nodes.await_exit(1).await, Some(0));
-    assert!(nodes.log(1).contains("signing ticket key differs"));
+    let log = nodes.log(1);
+    assert!(
+        log.contains("ticket.key signs with a key that the grid has withdrawn"),
+        "{log}"
+    );
 }

@@ -1,4 +1,4 @@
-//! `grid restore --backup` with a database that is newer than the backup in some partitions. `scripts/recovery-drill` covers dumps.
+//! `grid restore --backup` with a database that is newer than the backup in some partitions. The recovery drill covers dumps.
 
 use grid_core::SlotLayout;
 use jiff::{SignedDuration, Timestamp};

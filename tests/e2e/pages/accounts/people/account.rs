@@ -108,10 +108,16 @@ async fn details_are_changed(site: &DemoSite, ann: &mut Phone<'_>) {
     ann.tap("#handle-part summary").await;
     ann.fill("own-handle", "ann.lee").await;
     ann.page.eval(LOGIN_IS_OLD).await;
+    let from = site.next_mail().await;
     ann.tap("#handle-form button").await;
     ann.fill("again-password", PASSWORD).await;
     ann.check_screen("22-again").await;
     ann.tap("#again-continue").await;
+    ann.fill("own-handle-code", &site.code(ANN, from).await)
+        .await;
+    ann.await_text("#handle-now", "Not set").await;
+    ann.check_screen("22a-username-code").await;
+    ann.tap("#handle-form button").await;
     ann.await_text("#handle-now", "ann.lee").await;
 
     ann.tap("#mail-part summary").await;
