@@ -45,6 +45,16 @@ tests:
       - {expr: *firing, eval_time: 10m}
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="BackupOld"}', value: 1}]}
 
+  - name: a standby that falls behind, and then fails its rehearsal
+    interval: 1m
+    input_series:
+      - {series: 'standby_loss_seconds', values: '2 2 62 122 182 242 2x30'}
+      - {series: 'standby_rehearsal_failed', values: '0x9 1x20'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="StandbyBehind"}', value: 1}]}
+      - {expr: *firing, eval_time: 20m}
+      - {expr: *firing, eval_time: 28m, exp_samples: [{labels: '{alertname="StandbyUnproven"}', value: 1}]}
+
   - name: a node that is away
     interval: 1m
     input_series:

@@ -37,6 +37,22 @@ groups:
           summary: "No backup covers the last {{ $value | humanizeDuration }}."
           description: "`grid doctor` has the error of the job `backup`. See operating/backup.md, When backups fail."
 
+      - alert: StandbyBehind
+        expr: standby_loss_seconds > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A promotion would lose the writes of the last {{ $value | humanizeDuration }}."
+          description: "Check the pump with `grid doctor`, and then the replication. See operating/standby.md, Watch."
+
+      - alert: StandbyUnproven
+        expr: standby_rehearsal_failed == 1 or up{job="spacegrid-standby"} == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A promotion may fail: its rehearsal does, or nothing rehearses it."
+          description: "`grid standby watch` prints the cause. See operating/standby.md, Watch."
+
       - alert: SlowWrites
         expr: histogram_quantile(0.99, sum by (le) (rate(grid_commit_seconds_bucket[5m]))) > 0.5
         for: 10m

@@ -16,3 +16,7 @@ scrape_configs:
     static_configs:
       # Every node, and every gateway that is a process of its own.
       - targets: ["10.0.0.1:7700", "10.0.0.2:7700", "10.0.0.3:7700"]
+
+  # With a second site: `grid standby watch --listen`.
+  # - job_name: spacegrid-standby
+  #   static_configs: [{targets: ["10.1.0.1:7790"]}]
