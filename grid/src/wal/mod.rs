@@ -25,6 +25,7 @@
 mod checkpoint;
 mod error;
 mod free_space;
+mod header;
 mod index;
 mod locations;
 mod manifest;

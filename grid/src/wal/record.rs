@@ -14,7 +14,7 @@
 use bytes::{Buf, BufMut, Bytes};
 
 use super::WalEntry;
-use super::segment::Header;
+use super::header::Header;
 
 /// The bytes before the body, including the length field.
 pub(super) const HEADER_BYTES: usize = 29;
@@ -126,6 +126,11 @@ pub(super) fn encode(
     let crc = checksum(segment.salt, &out[start + LENGTH_AND_CRC_BYTES..], length);
     out[start + 4..start + 8].copy_from_slice(&crc.to_le_bytes());
     out.resize(start + span(body.len()), 0);
+}
+
+/// Appends a [`Kind::End`] marker.
+pub(super) fn encode_end(out: &mut Vec<u8>, segment: &Header, next_number: u64, synced: u64) {
+    encode(out, segment, next_number, synced, (Kind::End, 0), &[]);
 }
 
 /// The result of parsing at a record boundary.

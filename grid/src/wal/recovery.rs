@@ -7,12 +7,13 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 
 use super::error::io_error;
+use super::header::{HEADER_BYTES, Header};
 use super::locations::{Locations, RecordLocation};
 use super::manifest::Bounds;
 use super::read_ahead::ReadAhead;
 use super::record::{self, ALIGNMENT, Kind, ParsedRecord};
 use super::scan::{Buffers, FoundRecord, ScannedSegment};
-use super::segment::{HEADER_BYTES, Header, Segment};
+use super::segment::Segment;
 use super::{RecoveredGroup, TornTail, WalError, WalOptions, checkpoint, manifest};
 use crate::platform::fs::{self, File, FileExt as _};
 

@@ -8,8 +8,8 @@ use std::path::Path;
 
 use super::WalError;
 use super::error::io_error;
+use super::header::{HEADER_BYTES, Header};
 use super::record::{self, Kind, ParsedRecord};
-use super::segment::{HEADER_BYTES, Header};
 use crate::platform::fs::{self, File};
 
 /// A record in a segment's bytes.

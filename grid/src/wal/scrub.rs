@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 use super::WalError;
 use super::error::io_error;
+use super::header::{HEADER_BYTES, Header};
 use super::record::{self, Kind, ParsedRecord};
-use super::segment::{HEADER_BYTES, Header, Segment};
+use super::segment::Segment;
 use crate::platform::fs::{self, File, FileExt as _};
 
 /// The size of one read, unless a record is longer.

@@ -12,7 +12,8 @@ use std::sync::mpsc::{Receiver, channel};
 
 use bytes::Bytes;
 
-use super::segment::{Header, Segment};
+use super::header::Header;
+use super::segment::Segment;
 use super::{
     DurableCallback, Recovered, RecoveredGroup, Wal, WalEntry, WalError, WalOptions, record,
 };
@@ -115,7 +116,7 @@ fn records(directory: &Path, segment: u64) -> Vec<(u64, usize, usize)> {
     let header = Header::decode(&path, &bytes)
         .expect("a header")
         .expect("a header");
-    let mut offset = super::segment::HEADER_BYTES as usize;
+    let mut offset = super::header::HEADER_BYTES as usize;
     let mut records = Vec::new();
     while let record::ParsedRecord::Record(found) = record::read(&bytes[offset..], &header)
         && found.kind != record::Kind::End

@@ -14,11 +14,12 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
+use super::header::HEADER_BYTES;
 use super::locations::RecordLocation;
 use super::manifest::{Bounds, Manifest};
 use super::record::{self, Kind};
 use super::recovery::Tail;
-use super::segment::{HEADER_BYTES, Segment};
+use super::segment::Segment;
 use super::shared::{Operation, Shared};
 #[cfg(feature = "sim")]
 use super::spare::SpareState;
@@ -370,14 +371,7 @@ impl Writer {
         let end = self.offset + (self.batch.len() + record::span(0)) as u64;
         let header = &self.active.header;
         if header.has_leftovers && end <= self.active.bytes {
-            record::encode(
-                &mut self.batch,
-                header,
-                self.number + 1,
-                self.synced,
-                (Kind::End, 0),
-                &[],
-            );
+            record::encode_end(&mut self.batch, header, self.number + 1, self.synced);
         }
     }
 

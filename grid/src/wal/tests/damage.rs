@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use super::super::header::{FORMAT, HEADER_BYTES, Header};
 use super::super::record::{Kind, encode};
-use super::super::segment::{FORMAT, HEADER_BYTES, Header};
 use super::super::{Recovered, TornTail, Wal, WalError};
 use super::*;
 

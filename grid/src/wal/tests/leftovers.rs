@@ -108,7 +108,7 @@ fn a_write_that_is_torn_at_any_byte_is_told_from_leftovers() {
             &body,
         );
     }
-    record::encode(&mut write, &header, number + 3, number, (Kind::End, 0), &[]);
+    record::encode_end(&mut write, &header, number + 3, number);
     let length = write.len();
     for arrived in (0..=length).flat_map(|at| [0..at, at..length]) {
         let (copy, mut is_torn) = (copy(directory.path()), false);

@@ -8,9 +8,10 @@ use super::Writer;
 use crate::platform::monotonic_now;
 use crate::wal::checkpoint;
 use crate::wal::free_space::FreeSpaceLevel;
+use crate::wal::header::HEADER_BYTES;
 use crate::wal::options::WalOptions;
 use crate::wal::record::{self, Kind};
-use crate::wal::segment::{HEADER_BYTES, Segment};
+use crate::wal::segment::Segment;
 use crate::wal::shared::Shared;
 use crate::wal::zeros::{Leftovers, SpareFile};
 
