@@ -4,6 +4,7 @@ pub(crate) mod check;
 pub(crate) mod database;
 pub(crate) mod endpoint;
 pub(crate) mod fault;
+pub(crate) mod frames;
 pub(crate) mod http_pool;
 pub(crate) mod identity;
 pub(crate) mod machine;

@@ -10,9 +10,10 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::frames::{Frames, HEAD_BYTES_MAX};
+use super::frames::Frames;
 use super::workload::Operation;
 use crate::api::{Api, random_uuid};
+use crate::harness::frames::HEAD_BYTES_MAX;
 use crate::harness::session::GatewayAddresses;
 
 pub(super) const SPACE: &str = "ycsb";

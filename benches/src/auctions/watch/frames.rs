@@ -1,5 +1,7 @@
 //! A minimal parser for the messages that a watcher receives.
 
+use crate::harness::frames;
+
 /// The base of all bid amounts, in minor units, so that the first bid is above zero.
 pub(super) const FIRST_AMOUNT: u64 = 1_000;
 /// The start of the response to a successful upgrade.
@@ -91,11 +93,10 @@ impl Frames {
             }
             on_message(WatcherMessage::Upgraded);
         }
-        while let Some((opcode, header_bytes, length)) = parse_header(&bytes[used..]) {
-            let Some(payload) = bytes.get(used + header_bytes..used + header_bytes + length) else {
-                break;
-            };
-            used += header_bytes + length;
+        while let Some(place) = frames::payload(&bytes[used..]) {
+            let (opcode, header_bytes) = (bytes[used] & 0x0f, place.start);
+            let payload = &bytes[used..][place.clone()];
+            used += place.end;
             let text = || std::str::from_utf8(payload).unwrap_or_default();
             match opcode {
                 1 => on_message(parse_message(text(), header_bytes)),
@@ -105,26 +106,6 @@ impl Frames {
             }
         }
         used
-    }
-}
-
-/// The frame's opcode, header length and payload length.
-fn parse_header(bytes: &[u8]) -> Option<(u8, usize, usize)> {
-    let opcode = bytes.first()? & 0x0f;
-    match bytes.get(1)? & 0x7f {
-        126 => {
-            let length = bytes.get(2..4)?;
-            Some((
-                opcode,
-                4,
-                usize::from(u16::from_be_bytes(length.try_into().ok()?)),
-            ))
-        }
-        127 => {
-            let length = u64::from_be_bytes(bytes.get(2..10)?.try_into().ok()?);
-            Some((opcode, 10, usize::try_from(length).ok()?))
-        }
-        length => Some((opcode, 2, usize::from(length))),
     }
 }
 
@@ -204,22 +185,6 @@ fn quoted(text: &str) -> Option<&str> {
 fn digits(text: &str) -> Option<u64> {
     let end = text.find(|c: char| !c.is_ascii_digit())?;
     text[..end].parse().ok()
-}
-
-/// A client's text frame, with an all-zero mask.
-pub(super) fn masked(payload: &[u8]) -> Vec<u8> {
-    let mut frame = vec![0x81];
-    match u8::try_from(payload.len()) {
-        Ok(length) if length < 126 => frame.push(0x80 | length),
-        // A subscription is far shorter than 64 KiB.
-        _ => {
-            frame.push(0x80 | 126);
-            frame.extend_from_slice(&(payload.len() as u16).to_be_bytes());
-        }
-    }
-    frame.extend_from_slice(&[0; 4]);
-    frame.extend_from_slice(payload);
-    frame
 }
 
 /// A frame with a bid event as a gateway sends it, for baselines without a gateway. Spaces pad it to `bytes_min`.

@@ -29,6 +29,7 @@ use uuid::Uuid;
 
 use super::frames::{Frames, WatcherMessage};
 use crate::harness::endpoint::{Connection, Endpoint};
+use crate::harness::frames::{HEAD_BYTES_MAX, frame};
 use crate::harness::identity;
 use crate::harness::wire::PONG;
 use crate::output::Output;
@@ -373,8 +374,8 @@ impl Watcher {
             if !self.frames.is_upgrading()
                 && let Some(first) = first.take()
             {
-                let first = super::frames::masked(first.as_bytes());
-                stream.write_all(&first).await?;
+                let mut buffer = [&[0; HEAD_BYTES_MAX], first.as_bytes()].concat();
+                stream.write_all(frame(&mut buffer)).await?;
             }
         }
     }
