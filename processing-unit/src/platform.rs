@@ -18,14 +18,11 @@ use crate::domain::records::{RECORD_PAGE_BYTES_MAX, RecordPage};
 use crate::domain::set::DomainSet;
 use crate::domain::unread_messages::{self, Unread};
 use crate::envelope::{Answer, Change, Command, Query, Reply};
-use crate::feature_level::{
-    LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_NEWEST, LEVEL_VALUE_DIGESTS,
-};
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_NEWEST};
 use crate::jobs::decode_result;
 use crate::messages::{self, DomainChange, DomainQuery, Done, Issued, Notice, Rejection, Task};
 use crate::suspension::{self, SuspensionSpace, WorkDetails};
-use crate::units::spaces::EntryChange;
-use crate::units::{self, UnitsSpace};
+use crate::units::UnitsSpace;
 
 /// The first field of a slot's encoding. The applications count their versions from 1, so neither space reads the other's slots.
 const SLOT_FORMAT: u16 = 101;
@@ -106,13 +103,6 @@ impl DomainSet<Change> for Platform {
     }
 }
 
-fn entry_change(Change::Domain(Named(change)): &Change) -> Option<&EntryChange> {
-    match &**change {
-        DomainChange::Units(units::Change::Space(change)) => Some(change),
-        _ => None,
-    }
-}
-
 impl SpaceView for NamedViews {
     fn slots(&self) -> Vec<Slot> {
         self.slots_with(&[])
@@ -161,15 +151,14 @@ impl Space for Platform {
         change: &Change,
         out: &mut Vec<u8>,
     ) -> Result<(), CodecError> {
-        match entry_change(change).filter(|_| feature_level >= LEVEL_VALUE_DIGESTS) {
-            Some(change) => units::messages::encode_with_digest(change, out),
-            None => codec::encode_into(change, out),
-        }
+        let Change::Domain(Named(event)) = change;
+        event
+            .encode_for_hash(feature_level, out)
+            .unwrap_or_else(|| codec::encode_into(change, out))
     }
 
-    fn heap_bytes_of(change: &Change, encoded_bytes: usize) -> usize {
-        let of_entry = |change| units::messages::heap_bytes_of(change, encoded_bytes);
-        size_of::<DomainChange>() + entry_change(change).map_or(encoded_bytes, of_entry)
+    fn heap_bytes_of(Change::Domain(Named(change)): &Change, encoded_bytes: usize) -> usize {
+        size_of::<DomainChange>() + change.heap_bytes(encoded_bytes)
     }
 
     fn feed_key(Change::Domain(Named(change)): &Change) -> FeedKey {

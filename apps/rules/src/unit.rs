@@ -32,14 +32,13 @@ use crate::domains::{self, Domains};
 use crate::feature_level::{
     LEVEL_ACCESS_CONTROL, LEVEL_BUDGETS, LEVEL_COMPACT_BIDS, LEVEL_FAIR_ON_SALE,
     LEVEL_FAULT_ISOLATION, LEVEL_HALLS, LEVEL_NEWEST, LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING,
-    LEVEL_REPAIRS, LEVEL_VALUE_DIGESTS, LEVEL_WAITING_ROOM,
+    LEVEL_REPAIRS, LEVEL_WAITING_ROOM,
 };
 use crate::messages::{Change, Context, Notice};
 use crate::suspension;
 use crate::ticketing::origin::Wanted;
 use crate::ticketing::show::ShowSpace;
 use crate::ticketing::{box_office, order, waiting_room};
-use crate::units;
 use admission::Growth;
 pub use compact::{CompactBid, CompactBidReply};
 pub use kind::WithApps;
@@ -273,16 +272,6 @@ impl SpaceView for UnitView {
     }
 }
 
-fn entry_change(change: &Change) -> Option<&units::spaces::EntryChange> {
-    let Change::Domain(Named(change)) = change else {
-        return None;
-    };
-    match &**change {
-        domains::DomainChange::Units(units::Change::Space(change)) => Some(change),
-        _ => None,
-    }
-}
-
 impl Space for Unit {
     const RULES: u16 = LEVEL_NEWEST;
     const BUDGETS_SINCE: u16 = LEVEL_BUDGETS;
@@ -341,17 +330,18 @@ impl Space for Unit {
         change: &Change,
         out: &mut Vec<u8>,
     ) -> Result<(), CodecError> {
-        if let Change::Domain(Named(change)) = change
-            && let domains::DomainChange::Saleroom(saleroom::Change::Step(step)) = &**change
+        let Change::Domain(Named(event)) = change else {
+            return codec::encode_into(change, out);
+        };
+        if let domains::DomainChange::Saleroom(saleroom::Change::Step(step)) = &**event
             && step.event == saleroom::LotEvent::Bid
             && feature_level >= LEVEL_COMPACT_BIDS
         {
             return compact::encode_bid_step(step, out);
         }
-        match entry_change(change).filter(|_| feature_level >= LEVEL_VALUE_DIGESTS) {
-            Some(change) => units::messages::encode_with_digest(change, out),
-            None => codec::encode_into(change, out),
-        }
+        event
+            .encode_for_hash(feature_level, out)
+            .unwrap_or_else(|| codec::encode_into(change, out))
     }
 
     fn heap_bytes_of(change: &Change, encoded_bytes: usize) -> usize {
@@ -363,10 +353,8 @@ impl Space for Unit {
                 event.heap_bytes() + size_of_val(&**seats)
             }
             // The field names in its encoding take about as much as the pointers and padding in memory.
-            Change::Domain(_) => {
-                let of_entry = |change| units::messages::heap_bytes_of(change, encoded_bytes);
-                size_of::<domains::DomainChange>()
-                    + entry_change(change).map_or(encoded_bytes, of_entry)
+            Change::Domain(Named(change)) => {
+                size_of::<domains::DomainChange>() + change.heap_bytes(encoded_bytes)
             }
             // Holds and bids keep nothing on the heap.
             _ if encoded_bytes <= size_of::<Change>() => 0,

@@ -1,6 +1,6 @@
 //! The traits and macros with which a domain declares its commands, queries, changes, cross-partition messages, jobs and records.
 
-use grid_core::FeedKey;
+use grid_core::{CodecError, FeedKey};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -121,6 +121,20 @@ pub trait ChangeEvent {
     /// The entity's new staff, if this change may have altered it.
     fn staff(&self) -> Option<Vec<UserId>> {
         None
+    }
+
+    /// Appends a shorter form of the change for the state hash. `None` if the hash covers its stored form.
+    fn encode_for_hash(
+        &self,
+        _feature_level: u16,
+        _out: &mut Vec<u8>,
+    ) -> Option<Result<(), CodecError>> {
+        None
+    }
+
+    /// The heap memory that the change keeps, given the length of the form that the state hash covers.
+    fn heap_bytes(&self, encoded_bytes: usize) -> usize {
+        encoded_bytes
     }
 }
 

@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
 use crate::feature_level::{
     LEVEL_FAULT_ISOLATION, LEVEL_LARGE_UNITS, LEVEL_LEASES, LEVEL_QUEUES, LEVEL_SPACES,
-    LEVEL_UNIT_CHANGES, LEVEL_UNITS,
+    LEVEL_UNIT_CHANGES, LEVEL_UNITS, LEVEL_VALUE_DIGESTS,
 };
 use crate::ids::UserId;
 use crate::webhook::Webhook;
@@ -124,11 +124,37 @@ impl message::ChangeEvent for Change {
             Self::Deployed(deployment) => ChangeKind::logged("unit_deployed", deployment.home),
         }
     }
+
+    fn encode_for_hash(
+        &self,
+        feature_level: u16,
+        out: &mut Vec<u8>,
+    ) -> Option<Result<(), CodecError>> {
+        match self {
+            Self::Space(change) if feature_level >= LEVEL_VALUE_DIGESTS => {
+                Some(encode_with_digest(change, out))
+            }
+            _ => None,
+        }
+    }
+
+    fn heap_bytes(&self, encoded_bytes: usize) -> usize {
+        /// About the keys, the space's name, and the allocator's rounding.
+        const OTHER_BYTES: usize = 192;
+
+        match self {
+            // A digest may stand for the value.
+            Self::Space(change) => {
+                encoded_bytes.max(change.entry.value.as_str().len() + OTHER_BYTES)
+            }
+            _ => encoded_bytes,
+        }
+    }
 }
 
-/// Appends a space's change event as the state hash covers it from [`LEVEL_VALUE_DIGESTS`](crate::LEVEL_VALUE_DIGESTS): without
+/// Appends a space's change event as the state hash covers it from [`LEVEL_VALUE_DIGESTS`]: without
 /// field names, and with a digest in place of the value. The hash finds faults, not attacks, so a fast digest is enough.
-pub fn encode_with_digest(change: &EntryChange, out: &mut Vec<u8>) -> Result<(), CodecError> {
+fn encode_with_digest(change: &EntryChange, out: &mut Vec<u8>) -> Result<(), CodecError> {
     /// Starts no encoding of another change event, which begins with the number of its variant.
     const TAG: u8 = 0xfe;
 
@@ -177,15 +203,6 @@ pub fn encode_with_digest(change: &EntryChange, out: &mut Vec<u8>) -> Result<(),
         ),
         out,
     )
-}
-
-/// The heap memory that a space's change event keeps. Its encoded length may not include the value.
-#[must_use]
-pub fn heap_bytes_of(change: &EntryChange, encoded_bytes: usize) -> usize {
-    /// About the keys, the space's name, and the allocator's rounding.
-    const OTHER_BYTES: usize = 192;
-
-    encoded_bytes.max(change.entry.value.as_str().len() + OTHER_BYTES)
 }
 
 impl message::Record for Row {
