@@ -38,7 +38,7 @@ pub(crate) fn no_entry() -> Failure {
     missing("entry", "the space has no entry with this key".to_owned())
 }
 
-pub(super) fn has_queues(shared: &Shared) -> bool {
+pub(crate) fn has_queues(shared: &Shared) -> bool {
     shared.grid.client.feature_level() >= LEVEL_QUEUES
 }
 

@@ -55,8 +55,6 @@ pub(crate) struct GridView {
     /// The local copy of the placement policy.
     pub(crate) policy: watch::Sender<Arc<Policy>>,
     pub(crate) retirement: watch::Sender<Retirement>,
-    /// [`ELASTIC_LEVEL`], or the newest level of a space that has fewer.
-    pub(crate) elastic_level: u16,
     /// A space with fewer levels has each of the grid's features at its newest one.
     newest_level: u16,
     /// The client connections of this process's gateway.
@@ -95,7 +93,6 @@ impl GridView {
             revocations: watch::Sender::new(Arc::default()),
             policy: watch::Sender::new(Arc::default()),
             retirement: watch::Sender::default(),
-            elastic_level: kind.feature_level().min(ELASTIC_LEVEL),
             newest_level: kind.feature_level(),
             connections: AtomicU64::new(0),
             requests_per_s: AtomicU64::new(0),
@@ -130,7 +127,12 @@ impl GridView {
 
     /// Whether all nodes have the services of [`ELASTIC_LEVEL`].
     pub(crate) fn has_elastic_services(&self) -> bool {
-        self.has_level(self.elastic_level)
+        self.has_level(ELASTIC_LEVEL)
+    }
+
+    /// [`ELASTIC_LEVEL`], or the newest level of a space that has fewer.
+    pub(super) fn elastic_level(&self) -> u16 {
+        self.newest_level.min(ELASTIC_LEVEL)
     }
 
     /// Whether all nodes have the service of [`GATHERING_LEVEL`].

@@ -11,7 +11,7 @@ use axum::http::Uri;
 use processing_unit::units::compatibility::{Class, deployment_breaks};
 use processing_unit::units::spaces::Definition;
 use processing_unit::units::{Action, Description};
-use processing_unit::{LEVEL_LEASES, LEVEL_QUEUES, LEVEL_SPACES};
+use processing_unit::{LEVEL_LEASES, LEVEL_SPACES};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -24,7 +24,7 @@ use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::{Shared, SharedState};
 use crate::spaces::batch::Bulk;
-use crate::spaces::errors::{no_entry, no_space};
+use crate::spaces::errors::{has_queues, no_entry, no_space};
 use crate::spaces::query::SpaceQuery;
 use crate::spaces::{Access, read_entry};
 
@@ -190,7 +190,7 @@ fn check_settings(
             "limiting a space's history needs a newer feature level: upgrade every node, then run `grid upgrade finish`",
         ));
     }
-    if wanted.needs_queues() && shared.grid.client.feature_level() < LEVEL_QUEUES {
+    if wanted.needs_queues() && !has_queues(shared) {
         return Err(refused(
             "attempts, eviction and owners' shares need a newer feature level: upgrade every node, then run `grid upgrade finish`",
         ));

@@ -330,7 +330,7 @@ impl Router {
     ) -> PolicyResult<Response> {
         let grid_view = &self.grid_view;
         if !grid_view.has_elastic_services() {
-            let (followed, needed) = (self.feature_level(), grid_view.elastic_level);
+            let (followed, needed) = (self.feature_level(), grid_view.elastic_level());
             return Ok(Err(Rejection::UpgradeUnfinished { followed, needed }));
         }
         let (mut attempt, mut doubt) = (0, Doubt::default());
