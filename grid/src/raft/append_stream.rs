@@ -94,7 +94,7 @@ impl Follower {
         let mut open: Option<(Lane, StreamSender)> = None;
         while let Some(append) = appends.next(utilisation.share()).await {
             let (vote, is_behind) = (append.vote, is_catching_up(&append));
-            let bytes = codec::encode(&wire::Append::from(append)).map_err(closed)?;
+            let bytes = wire::Append::from(append).encode().map_err(closed)?;
             let lane = if is_behind || bytes.len() > CONTROL_BYTES_MAX {
                 Lane::Bulk
             } else {

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use grid_core::{CodecError, codec};
 use openraft::entry::EntryPayload;
 use openraft::raft;
 use serde::{Deserialize, Serialize};
@@ -165,6 +166,21 @@ pub(crate) struct Append {
     previous: Option<LogId>,
     entries: Vec<(LogId, Payload)>,
     committed: Option<LogId>,
+}
+
+impl Append {
+    /// The bytes of [`codec::encode`]. A buffer that had to grow would copy the entries again, into twice the memory.
+    pub(super) fn encode(&self) -> Result<Vec<u8>, CodecError> {
+        /// Enough for the fields around the entries, and for those around one payload.
+        const FIELDS_BYTES: usize = 64;
+
+        let payloads = self.entries.iter().map(|(_, payload)| match payload {
+            Payload::Normal(bytes) => FIELDS_BYTES + bytes.0.len(),
+            Payload::Blank | Payload::Membership(_) => FIELDS_BYTES,
+        });
+        let mut bytes = Vec::with_capacity(FIELDS_BYTES + payloads.sum::<usize>());
+        codec::encode_into(self, &mut bytes).map(|()| bytes)
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -418,7 +434,6 @@ impl From<TransferRejection> for raft::TransferLeaderError<TypeConfig> {
 /// The expected bytes were written by the types that release d99df7a encoded.
 #[cfg(test)]
 mod tests {
-    use grid_core::codec;
     use serde::de::DeserializeOwned;
 
     use super::types::at;

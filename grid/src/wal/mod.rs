@@ -214,36 +214,33 @@ impl Wal {
         }
         let chunks = self.chunks(entries);
         self.submit(Some(done), |index| {
-            let append = |(body, entries): (Vec<u8>, Vec<WalEntry>)| {
-                let number = index.append(group, entries);
-                Operation {
-                    kind: Kind::Entries,
-                    group,
-                    body,
-                    number,
-                    done: None,
-                }
+            let append = |entries: Vec<WalEntry>| Operation {
+                kind: Kind::Entries,
+                group,
+                body: record::entries_head(&entries),
+                number: index.append(group, entries.clone()),
+                entries,
+                done: None,
             };
             chunks.into_iter().map(append).collect()
         });
     }
 
     /// Splits entries into chunks that each fit in one record.
-    fn chunks(&self, entries: Vec<WalEntry>) -> Vec<(Vec<u8>, Vec<WalEntry>)> {
+    fn chunks(&self, entries: Vec<WalEntry>) -> Vec<Vec<WalEntry>> {
         let mut chunks = Vec::with_capacity(1);
         let mut chunk = Vec::with_capacity(entries.len());
         let mut bytes = 0;
         for entry in entries {
             let more = record::entry_bytes(&entry);
             if bytes + more > self.record_bytes_max && !chunk.is_empty() {
-                let full = std::mem::take(&mut chunk);
-                chunks.push((record::encode_entries(&full), full));
+                chunks.push(std::mem::take(&mut chunk));
                 bytes = 0;
             }
             bytes += more;
             chunk.push(entry);
         }
-        chunks.push((record::encode_entries(&chunk), chunk));
+        chunks.push(chunk);
         chunks
     }
 

@@ -106,31 +106,49 @@ pub(super) fn span(body_bytes: usize) -> usize {
     (HEADER_BYTES + body_bytes).next_multiple_of(ALIGNMENT)
 }
 
+/// Appends a record whose body is `head`, followed by `entries`.
 pub(super) fn encode(
     out: &mut Vec<u8>,
     segment: &Header,
     number: u64,
     synced: u64,
     (kind, group): (Kind, u32),
-    body: &[u8],
+    (head, entries): (&[u8], &[WalEntry]),
 ) {
-    let start = out.len();
-    let length = (HEADER_BYTES - LENGTH_AND_CRC_BYTES + body.len()) as u32;
+    let (start, body_bytes) = (out.len(), body_bytes(head, entries));
+    let length = (HEADER_BYTES - LENGTH_AND_CRC_BYTES + body_bytes) as u32;
     out.put_u32_le(length);
     out.put_u32_le(0);
     out.put_u64_le(number ^ number_mask(segment));
     out.put_u64_le(synced);
     out.put_u8(kind.code());
     out.put_u32_le(group);
-    out.put_slice(body);
+    out.put_slice(head);
+    for entry in entries {
+        out.put_u8(entry.meta.len() as u8);
+        out.put_u32_le(entry.payload.len() as u32);
+        out.put_slice(&entry.meta);
+        out.put_slice(&entry.payload);
+    }
     let crc = checksum(segment.salt, &out[start + LENGTH_AND_CRC_BYTES..], length);
     out[start + 4..start + 8].copy_from_slice(&crc.to_le_bytes());
-    out.resize(start + span(body.len()), 0);
+    out.resize(start + span(body_bytes), 0);
+}
+
+pub(super) fn body_bytes(head: &[u8], entries: &[WalEntry]) -> usize {
+    head.len() + entries.iter().map(entry_bytes).sum::<usize>()
 }
 
 /// Appends a [`Kind::End`] marker.
 pub(super) fn encode_end(out: &mut Vec<u8>, segment: &Header, next_number: u64, synced: u64) {
-    encode(out, segment, next_number, synced, (Kind::End, 0), &[]);
+    encode(
+        out,
+        segment,
+        next_number,
+        synced,
+        (Kind::End, 0),
+        (&[], &[]),
+    );
 }
 
 /// The result of parsing at a record boundary.
@@ -218,19 +236,12 @@ pub(super) fn may_be_after(mut bytes: &[u8], segment: &Header, number: u64) -> b
     end >= HEADER_BYTES && numbers.contains(&found) && synced < found
 }
 
-/// Encodes the body of an entries record: first index, count, then each entry's length-prefixed meta and payload.
-pub(super) fn encode_entries(entries: &[WalEntry]) -> Vec<u8> {
-    let size: usize = entries.iter().map(entry_bytes).sum();
-    let mut body = Vec::with_capacity(12 + size);
-    body.put_u64_le(entries.first().map_or(0, |entry| entry.index));
-    body.put_u32_le(entries.len() as u32);
-    for entry in entries {
-        body.put_u8(entry.meta.len() as u8);
-        body.put_u32_le(entry.payload.len() as u32);
-        body.put_slice(&entry.meta);
-        body.put_slice(&entry.payload);
-    }
-    body
+/// Encodes the start of an entries record's body: first index and count. Each entry's length-prefixed meta and payload follow.
+pub(super) fn entries_head(entries: &[WalEntry]) -> Vec<u8> {
+    let mut head = Vec::with_capacity(12);
+    head.put_u64_le(entries.first().map_or(0, |entry| entry.index));
+    head.put_u32_le(entries.len() as u32);
+    head
 }
 
 /// First index and count of an entries record's body.

@@ -11,10 +11,11 @@ use tokio::sync::watch;
 use super::free_space::{FreeSpace, FreeSpaceLevel};
 use super::index::Index;
 use super::pins::Pins;
-use super::record::Kind;
+use super::record::{self, Kind};
 use super::segment::Segment;
 use super::spare::SpareState;
 use super::sync_times::SyncTimes;
+use super::types::WalEntry;
 use super::{DurableCallback, WalStats};
 use crate::platform::monotonic_now;
 
@@ -26,6 +27,8 @@ pub(super) struct Operation {
     pub(super) kind: Kind,
     pub(super) group: u32,
     pub(super) body: Vec<u8>,
+    /// The rest of an append's body. The writer copies them straight into its batch.
+    pub(super) entries: Vec<WalEntry>,
     /// The operation number that the index assigned to an append. 0 for other kinds.
     pub(super) number: u64,
     pub(super) done: Option<DurableCallback>,
@@ -37,13 +40,18 @@ impl Operation {
             kind,
             group,
             body,
+            entries: Vec::new(),
             number: 0,
             done: None,
         }
     }
 
+    pub(super) fn body_bytes(&self) -> usize {
+        record::body_bytes(&self.body, &self.entries)
+    }
+
     pub(super) fn bytes(&self) -> usize {
-        self.body.len() + OPERATION_OVERHEAD_BYTES
+        self.body_bytes() + OPERATION_OVERHEAD_BYTES
     }
 }
 

@@ -24,7 +24,7 @@ use super::shared::{Operation, Shared};
 #[cfg(feature = "sim")]
 use super::spare::SpareState;
 use super::spare::Spares;
-use super::{DurableCallback, RecoveredGroup, WalError, WalOptions, checkpoint};
+use super::{DurableCallback, RecoveredGroup, WalEntry, WalError, WalOptions, checkpoint};
 use crate::platform::fs::FileExt as _;
 use crate::platform::monotonic_now;
 use segments::open_next;
@@ -116,7 +116,7 @@ impl Writer {
             // A crash may have come before the checkpoint was written. Without a checkpoint, the votes would be lost when the
             // earlier segments are freed.
             let body = checkpoint::encode(&writer.groups);
-            writer.append_record(Kind::Checkpoint, 0, &body);
+            writer.append_record(Kind::Checkpoint, 0, (&body, &[]));
             writer
                 .flush(true)
                 .map_err(io("cannot write a checkpoint"))?;
@@ -196,7 +196,7 @@ impl Writer {
     pub(super) fn has_room_for(&self, operation: &Operation) -> bool {
         // Leave a margin for the committed positions, which are written first.
         let margin = self.options.segment_bytes / 16;
-        let span = record::span(operation.body.len()) as u64;
+        let span = record::span(operation.body_bytes()) as u64;
         self.shared.spares.is_ready() || self.offset + span + margin <= self.active.bytes
     }
 
@@ -245,7 +245,7 @@ impl Writer {
     }
 
     fn encode_operation(&mut self, operation: &Operation) -> io::Result<()> {
-        let span = record::span(operation.body.len()) as u64;
+        let span = record::span(operation.body_bytes()) as u64;
         if self.offset + self.batch.len() as u64 + span > self.active.bytes {
             self.rotate(span)?;
         }
@@ -291,11 +291,11 @@ impl Writer {
             | Kind::CheckpointWithoutFloors
             | Kind::End => {}
         }
-        self.append_record(operation.kind, group, &operation.body);
+        self.append_record(operation.kind, group, (&operation.body, &operation.entries));
         Ok(())
     }
 
-    fn append_record(&mut self, kind: Kind, group: u32, body: &[u8]) {
+    fn append_record(&mut self, kind: Kind, group: u32, body: (&[u8], &[WalEntry])) {
         self.number += 1;
         record::encode(
             &mut self.batch,

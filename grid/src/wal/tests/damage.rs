@@ -39,14 +39,14 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
         .expect("a header")
         .expect("a header");
     let mut batch = Vec::new();
-    let body = |range| record::encode_entries(&entries(range, 30));
+    let (first, last) = (entries(4..6, 30), entries(6..7, 30));
     encode(
         &mut batch,
         &header,
         number + 1,
         number,
         (Kind::Entries, 1),
-        &body(4..6),
+        (&record::entries_head(&first), &first),
     );
     encode(
         &mut batch,
@@ -54,7 +54,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
         number + 2,
         number,
         (Kind::Vote, 1),
-        b"new",
+        (b"new", &[]),
     );
     encode(
         &mut batch,
@@ -62,7 +62,7 @@ fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
         number + 3,
         number,
         (Kind::Entries, 1),
-        &body(6..7),
+        (&record::entries_head(&last), &last),
     );
     bytes[start..start + batch.len()].copy_from_slice(&batch);
 

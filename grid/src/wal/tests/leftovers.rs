@@ -98,14 +98,14 @@ fn a_write_that_is_torn_at_any_byte_is_told_from_leftovers() {
     let start = end_of_records(directory.path(), header.segment);
     let mut write = Vec::new();
     for index in 4..6 {
-        let body = record::encode_entries(&entries(index..index + 1, 30));
+        let appended = entries(index..index + 1, 30);
         record::encode(
             &mut write,
             &header,
             number + index - 3,
             number,
             (Kind::Entries, 2),
-            &body,
+            (&record::entries_head(&appended), &appended),
         );
     }
     record::encode_end(&mut write, &header, number + 3, number);

@@ -57,7 +57,7 @@ impl Writer {
         self.manifest.set_newest(next, self.active.bytes)?;
         self.offset = HEADER_BYTES;
         self.publish_space_left();
-        self.append_record(Kind::Checkpoint, 0, &checkpoint);
+        self.append_record(Kind::Checkpoint, 0, (&checkpoint, &[]));
         Ok(())
     }
 
