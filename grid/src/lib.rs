@@ -23,6 +23,7 @@ mod buffer_pool;
 mod client;
 mod clock;
 mod cluster;
+mod coalescer;
 mod deprecated;
 mod error;
 mod feed;
@@ -48,6 +49,7 @@ mod wal;
 
 pub use buffer_pool::pooled_bytes;
 pub use client::connection::{ConnectError, ConnectOptions, Connection, GridConnection};
+pub use client::follower_reads::FollowerRead;
 pub use client::leader_commands::LeaderCommand;
 pub use client::pack_copies::{PACK_COPIES, PackCopyRead, pack_copy_partition};
 pub use client::snapshot_stream::SnapshotStream;
@@ -64,6 +66,7 @@ pub use cluster::{
     PeerReadiness, Rejection, Retirement, Revocation, Revocations, Safeguards, ServiceStage,
     SpoolError, StoreSpoolFile, ZoneRisk,
 };
+pub use coalescer::Coalescer;
 #[expect(deprecated, reason = "released paths")]
 pub use deprecated::OpenErrands;
 pub use deprecated::{DiskTrouble, KeyOrder, LeaderOrder, Refusal};

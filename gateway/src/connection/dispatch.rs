@@ -18,7 +18,7 @@ use super::admission::Class;
 use super::pong;
 use super::session::Session;
 use super::watches::TAKES_PER_CONNECTION_MAX;
-use super::work::{self, WorkOutcome};
+use super::work;
 use crate::auth::authorisation::Action;
 use crate::calls::Permission;
 use crate::failure::Failure;
@@ -30,7 +30,7 @@ use crate::protocol::pace::Pace;
 use crate::protocol::request::{BadMessage, CallMessage, Envelope, Request};
 use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
-use crate::spaces::direct_read::DirectRead;
+use crate::spaces::direct::DirectMessage;
 use crate::spaces::take;
 use crate::topics::freshness::stale_failure;
 use crate::topics::{EndReason, ResumeRequest, Subscriber};
@@ -86,6 +86,11 @@ impl Session {
     /// Starts the request in a message, or replies to it immediately.
     pub(super) fn handle_request(&mut self, text: &str) {
         let allowed = self.count_message();
+        if allowed.is_ok()
+            && let Some(message) = DirectMessage::read(&self.shared, &self.caller, text)
+        {
+            return self.start_direct(message, text.len());
+        }
         let envelope = match Envelope::read(text, self.shared.calls) {
             Ok(envelope) => envelope,
             Err(bad) => {
@@ -164,34 +169,46 @@ impl Session {
         }
     }
 
+    fn start_direct(&mut self, mut message: DirectMessage, bytes: usize) {
+        let admit_call = |call| {
+            // Neither the cost nor the authorisation of these calls depends on their fields.
+            self.admit_request(&Request::Call(CallMessage {
+                call,
+                json: "{}",
+                is_flat: false,
+                entity: None,
+            }))
+        };
+        let reserve = || self.shared.work_limit.admit(CommandClass::New, bytes);
+        let permit = if message.is_batch {
+            let admitted = self.admit_request(&Request::Batch(Vec::new()));
+            let permit = admitted.and_then(|()| reserve());
+            permit.inspect(|_| message.admit_each(admit_call))
+        } else {
+            message.admit_each(admit_call);
+            if message.finish_at_once(&self.shared) {
+                let reply = message.reply(&self.shared, self.last_received.elapsed());
+                return self.socket.push(reply.into_wire());
+            }
+            reserve()
+        };
+        match permit {
+            Ok(permit) => {
+                let (shared, received) = (Arc::clone(&self.shared), self.last_received);
+                let work = work::direct(shared, self.caller, message, permit, received);
+                self.in_flight.push(Box::pin(work));
+            }
+            Err(failure) => self.reject(message.kind(), message.id(), failure),
+        }
+    }
+
     fn start_call(&mut self, envelope: &Envelope<'_>, call_message: CallMessage<'_>, bytes: usize) {
         let (id, call, received) = (envelope.id, call_message.call, self.last_received);
-        let read = match envelope.unread_fields.is_empty() {
-            true => DirectRead::admit(&self.shared, &self.caller, call_message),
-            false => None,
-        };
-        if let Some(result) = read.as_ref().and_then(|read| read.local(&self.shared)) {
-            let reply = work::reply(&self.shared, (id, call), result, received);
-            return self.socket.push(reply.into_wire());
-        }
         let permit = match self.shared.work_limit.admit(call.class, bytes) {
             Ok(permit) => permit,
             Err(failure) => return self.reject(RequestKind::Call(call.number), id, failure),
         };
         let shared = Arc::clone(&self.shared);
-        if let Some(read) = read {
-            let id: Option<Box<str>> = id.map(Box::from);
-            return self.in_flight.push(Box::pin(async move {
-                let result = read.queued(&shared).await;
-                drop(permit);
-                WorkOutcome::Reply(work::reply(
-                    &shared,
-                    (id.as_deref(), call),
-                    result,
-                    received,
-                ))
-            }));
-        }
         // Further messages follow the reply of such a call, and arrive through the connection's inbox.
         if let Some(new_inbox) = call.inbox {
             let inbox = self.inbox.get_or_insert_with(|| new_inbox(&self.shared));

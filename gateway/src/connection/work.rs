@@ -32,7 +32,7 @@ use crate::protocol::space::WatchRequest;
 use crate::protocol::topic::Topic;
 use crate::quotas::has_staff_role;
 use crate::shared::Shared;
-use crate::spaces::direct_read::DirectRead;
+use crate::spaces::direct::DirectMessage;
 use crate::spaces::limit_batch_reads;
 use crate::spaces::watch::Watch;
 use crate::topics::{InitialMessages, ResumeRequest, Subscriber};
@@ -115,6 +115,29 @@ pub(crate) async fn waiting_take(
 /// The concurrency limit within a batch for callers without a staff role. Each running call takes a few KiB.
 const PUBLIC_CALLS_AT_A_TIME: usize = 32;
 
+fn calls_at_a_time(shared: &Shared, caller: Caller) -> usize {
+    match has_staff_role(shared, caller) {
+        true => usize::MAX,
+        false => PUBLIC_CALLS_AT_A_TIME,
+    }
+}
+
+/// Runs plain reads and writes of entries, and releases their permit when they finish.
+pub(crate) async fn direct(
+    shared: Arc<Shared>,
+    caller: Caller,
+    mut message: DirectMessage,
+    _permit: WorkPermit,
+    received: Instant,
+) -> WorkOutcome {
+    let at_a_time = match message.is_batch {
+        true => calls_at_a_time(&shared, caller),
+        false => 1,
+    };
+    message.run(&shared, at_a_time).await;
+    WorkOutcome::Reply(message.reply(&shared, received.elapsed()))
+}
+
 /// Runs a batch's commands concurrently, and returns their replies in one message. An `Err` in `calls` is the error reply of a
 /// command that was already rejected.
 pub(crate) async fn batch(
@@ -125,12 +148,8 @@ pub(crate) async fn batch(
     _permit: WorkPermit,
 ) -> WorkOutcome {
     let started = Instant::now();
-    let at_a_time = match has_staff_role(&shared, caller) {
-        true => calls.len(),
-        false => PUBLIC_CALLS_AT_A_TIME,
-    };
     let (mut answers, read_bytes) = (Vec::with_capacity(calls.len()), AtomicUsize::new(0));
-    for part in calls.chunks(at_a_time) {
+    for part in calls.chunks(calls_at_a_time(&shared, caller)) {
         let mut running = Vec::with_capacity(part.len());
         for call in part {
             running.push(run_batched_call(&shared, &caller, call, &read_bytes));
@@ -151,17 +170,7 @@ async fn run_batched_call<'a>(
 ) -> BatchAnswer<'a> {
     let request = request.as_ref().map_err(Bytes::clone)?;
     let (call, started) = (request.message().call, Instant::now());
-    let read = match request.unread_fields.is_empty() {
-        true => DirectRead::admit(shared, caller, request.message()),
-        false => None,
-    };
-    let result = if let Some(result) = read.as_ref().and_then(|read| read.local(shared)) {
-        result
-    } else if let Some(read) = &read {
-        read.queued(shared).await
-    } else {
-        start(shared, caller, request).await
-    };
+    let result = start(shared, caller, request).await;
     let result = limit_batch_reads(call, result, read_bytes);
     let kind = RequestKind::Call(call.number);
     shared.metrics.finished(kind, &result, started.elapsed());
@@ -192,7 +201,7 @@ fn start<'a>(
 }
 
 /// Counts a finished call in the metrics, and serialises its result.
-pub(super) fn reply(
+fn reply(
     shared: &Shared,
     (id, call): (Option<&str>, &Call),
     result: Result<CallResult, Failure>,

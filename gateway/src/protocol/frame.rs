@@ -8,6 +8,7 @@ use bytes::{Buf, BufMut, Bytes};
 
 /// A final text frame.
 const FINAL_TEXT: u8 = 0x81;
+const HEAD_BYTES_MAX: usize = 10;
 /// The longest payload whose length is in the second byte.
 const SHORT_BYTES_MAX: usize = 125;
 /// A long frame starts this far into its buffer. For each recipient, TLS copies it to 5 bytes behind the start of a page, and some
@@ -53,6 +54,30 @@ impl Frame {
         Self { wire, head }
     }
 
+    /// The frame of a text that `append` writes in place. `text_bytes` is about its length. As for [`Self::pooled`], the frame
+    /// must be sent once and dropped.
+    pub(crate) fn written(text_bytes: usize, append: impl FnOnce(&mut Vec<u8>)) -> Self {
+        let mut start = 0;
+        // The header's length depends on the text's, so the header ends where the text begins.
+        let fill = |wire: &mut Vec<u8>| {
+            wire.resize(HEAD_BYTES_MAX, 0);
+            append(wire);
+            let length = wire.len() - HEAD_BYTES_MAX;
+            start = HEAD_BYTES_MAX - head_bytes(length);
+            put_head(length, &mut &mut wire[start..]);
+            Ok::<_, Infallible>(())
+        };
+        let Ok(mut wire) = if text_bytes > POOLED_PAYLOAD_BYTES_MAX {
+            let mut wire = Vec::with_capacity(HEAD_BYTES_MAX + text_bytes);
+            fill(&mut wire).map(|()| Bytes::from(wire))
+        } else {
+            grid::pooled_bytes(fill)
+        };
+        wire.advance(start);
+        let head = HEAD_BYTES_MAX - start;
+        Self { wire, head }
+    }
+
     /// The whole frame, including its header.
     pub(crate) fn wire_bytes(&self) -> &Bytes {
         &self.wire
@@ -68,19 +93,32 @@ impl Frame {
     }
 }
 
-/// Appends a frame, and returns the length of its header.
-fn write(parts: &[&[u8]], wire: &mut Vec<u8>) -> usize {
-    let length: usize = parts.iter().map(|part| part.len()).sum();
-    let (marker, length_bytes) = match length {
+/// The second byte of the header for a text of `length` bytes, and the number of header bytes after it.
+fn length_form(length: usize) -> (u8, usize) {
+    match length {
         0..=SHORT_BYTES_MAX => (length as u8, 0),
         _ if u16::try_from(length).is_ok() => (126, 2),
         _ => (127, 8),
-    };
-    let head = 2 + length_bytes;
-    // With spare capacity, `Bytes` would allocate a second time.
-    wire.reserve_exact(head + length);
+    }
+}
+
+fn head_bytes(length: usize) -> usize {
+    2 + length_form(length).1
+}
+
+fn put_head(length: usize, wire: &mut impl BufMut) {
+    let (marker, length_bytes) = length_form(length);
     wire.put_slice(&[FINAL_TEXT, marker]);
     wire.put_uint(length as u64, length_bytes);
+}
+
+/// Appends a frame, and returns the length of its header.
+fn write(parts: &[&[u8]], wire: &mut Vec<u8>) -> usize {
+    let length: usize = parts.iter().map(|part| part.len()).sum();
+    let head = head_bytes(length);
+    // With spare capacity, `Bytes` would allocate a second time.
+    wire.reserve_exact(head + length);
+    put_head(length, wire);
     parts.iter().for_each(|part| wire.put_slice(part));
     head
 }
@@ -103,10 +141,13 @@ mod tests {
             assert_eq!(frame.wire_bytes(), &expected, "{bytes}");
             assert_eq!(frame.payload(), payload);
             let pooled = Frame::pooled(&<[_; 2]>::from(payload.split_at(bytes / 2)));
-            assert_eq!(
-                (pooled.wire_bytes(), pooled.payload()),
-                (frame.wire_bytes(), payload)
-            );
+            let written = |guess| Frame::written(guess, |text| text.extend_from_slice(&payload));
+            for other in [pooled, written(0), written(bytes)] {
+                assert_eq!(
+                    (other.wire_bytes(), &other.payload()),
+                    (frame.wire_bytes(), &payload)
+                );
+            }
         }
     }
 }

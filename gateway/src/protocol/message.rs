@@ -12,6 +12,9 @@ use crate::failure::{Detail, Failure};
 
 /// The initial buffer capacity, chosen so that a typical reply reallocates at most once.
 const REPLY_BYTES: usize = 256;
+/// What follows a batch's [`reply_head`], and what ends its reply.
+pub(crate) const ANSWERS_START: &[u8] = br#"{"answers":["#;
+pub(crate) const ANSWERS_END: &[u8] = b"]}}";
 
 #[derive(Serialize)]
 struct Reply<'a, T> {
@@ -112,7 +115,7 @@ pub(crate) fn reply<T: Serialize>(id: Option<&str>, data: &T) -> Bytes {
 }
 
 /// The parts of a success reply that precede its data.
-fn reply_head(id: Option<&str>) -> [&[u8]; 4] {
+pub(crate) fn reply_head(id: Option<&str>) -> [&[u8]; 4] {
     let (name, id) = id.map_or(("", ""), |id| (r#","id":"#, id));
     [r#"{"type":"reply""#, name, id, r#","data":"#].map(str::as_bytes)
 }
@@ -147,7 +150,7 @@ pub(crate) type BatchAnswer<'a> = Result<(Option<&'a str>, Vec<u8>), Bytes>;
 pub(crate) fn batch_reply(id: Option<&str>, answers: &[BatchAnswer<'_>]) -> Frame {
     let mut parts: Vec<&[u8]> = Vec::with_capacity(7 * (answers.len() + 1));
     parts.extend(reply_head(id));
-    parts.push(br#"{"answers":["#);
+    parts.push(ANSWERS_START);
     for (position, answer) in answers.iter().enumerate() {
         if position > 0 {
             parts.push(b",");
@@ -161,7 +164,7 @@ pub(crate) fn batch_reply(id: Option<&str>, answers: &[BatchAnswer<'_>]) -> Fram
             Err(error) => parts.push(error),
         }
     }
-    parts.push(b"]}}");
+    parts.push(ANSWERS_END);
     Frame::pooled(&parts)
 }
 

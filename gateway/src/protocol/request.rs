@@ -26,7 +26,7 @@ use crate::grid::check_key;
 const ID_BYTES_MAX: usize = 128;
 
 /// The maximum number of commands in a batch.
-const BATCH_CALLS_MAX: usize = 256;
+pub(crate) const BATCH_CALLS_MAX: usize = 256;
 
 /// The fields of an envelope that are never a call's own.
 const ENVELOPE_FIELDS: [&str; 6] = ["type", "id", "key", "traceparent", "data", "calls"];
@@ -184,7 +184,7 @@ impl<'a> Envelope<'a> {
 
 /// Validates a request ID for echoing. It must be a short number or string that every JSON parser can read back, which excludes
 /// numbers that overflow and lone surrogates.
-fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
+pub(crate) fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
     let json = raw.get();
     let is_valid = json.len() <= ID_BYTES_MAX
         && match json.as_bytes().first() {

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use grid::FollowerRead;
 use grid_core::{Cursor, Partition, PartitionId, Timestamp};
 use processing_unit::units::spaces::{
     self, Action, Answer, Code, Done, Edit, EntryKind, Found, Permission, Read, Rejection, Space,
@@ -16,7 +17,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::errors::{failure_of, no_space, require_queues};
 use super::quota::{self, operations_of};
-use super::reads::expect_space_answer;
+use super::reads::{ForwardedRead, expect_space_answer};
 use crate::auth::Caller;
 use crate::calls::Operation;
 use crate::convert::now;
@@ -66,6 +67,18 @@ pub(super) async fn fetch(
 fn cached(shared: &Shared, name: &str) -> Option<(Arc<CachedUnit>, Arc<Space>)> {
     let cached_unit = shared.units.cached(name)?;
     cached_unit.space.clone().map(|space| (cached_unit, space))
+}
+
+/// A linearizable read of an entry that another node leads.
+pub(super) enum StartedRead {
+    OnFollower(FollowerRead),
+    Confirmed(ConfirmedRead),
+}
+
+/// A read whose source is settled.
+pub(super) enum ConfirmedRead {
+    Answered(Result<Answer, Failure>),
+    Forwarded(ForwardedRead),
 }
 
 /// A caller who was admitted to a space.
@@ -411,23 +424,50 @@ impl Access {
         Some(answer.and_then(|answer| self.finish(shared, Kind::Query, answer)))
     }
 
-    /// A linearizable [`Read::Entry`] that shares a message to the leader with concurrent ones.
-    pub(super) async fn read_queued(&self, shared: &Shared, id: Uuid) -> Result<Found, Failure> {
+    /// Starts a linearizable [`Read::Entry`] that shares a message to the leader with concurrent ones. The next steps are separate,
+    /// so that one future can take many reads through each.
+    pub(super) fn start_read(&self, shared: &Shared, id: Uuid) -> StartedRead {
         let partition = shared.grid.layout.partition_of(id);
-        let local = shared
-            .grid
-            .client
-            .read_on_follower(partition, |state| self.read_from(shared, state, id));
-        let answer = match local.await.flatten() {
-            Some(answer) => answer.inspect(|_| shared.metrics.follower_reads.increment(1))?,
-            None => {
-                shared
-                    .entry_reads
-                    .read(&shared.grid, &self.space.name, &self.caller, id)
-                    .await?
-            }
+        match shared.grid.client.begin_follower_read(partition) {
+            Some(read) => StartedRead::OnFollower(read),
+            None => StartedRead::Confirmed(self.forward(shared, id)),
+        }
+    }
+
+    /// Reads from the local follower, or forwards the read if that lags.
+    pub(super) async fn confirm_read(
+        &self,
+        shared: &Shared,
+        id: Uuid,
+        started: StartedRead,
+    ) -> ConfirmedRead {
+        let read = match started {
+            StartedRead::OnFollower(read) => read,
+            StartedRead::Confirmed(confirmed) => return confirmed,
         };
-        self.finish(shared, Kind::Query, answer)
+        let local = read.finish(|state| self.read_from(shared, state, id));
+        let Some(answer) = local.await.flatten() else {
+            return self.forward(shared, id);
+        };
+        shared.metrics.follower_reads.increment(1);
+        ConfirmedRead::Answered(answer)
+    }
+
+    pub(super) async fn finish_read(
+        &self,
+        shared: &Shared,
+        confirmed: ConfirmedRead,
+    ) -> Result<Found, Failure> {
+        let answer = match confirmed {
+            ConfirmedRead::Answered(answer) => answer,
+            ConfirmedRead::Forwarded(read) => read.answer().await,
+        };
+        self.finish(shared, Kind::Query, answer?)
+    }
+
+    fn forward(&self, shared: &Shared, id: Uuid) -> ConfirmedRead {
+        let reads = &shared.entry_reads;
+        ConfirmedRead::Forwarded(reads.forward(&shared.grid, &self.space.name, &self.caller, id))
     }
 
     fn read_from(

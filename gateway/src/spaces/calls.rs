@@ -28,6 +28,7 @@ use crate::quotas::Quota;
 use crate::shared::Shared;
 
 pub(super) const READ: &str = "space_read";
+pub(super) const WRITE: &str = "space_write";
 /// The default length of a lease.
 pub(super) const LEASE_MS: u64 = 30_000;
 pub(super) const REQUEST_BYTES_MAX: usize = 192 << 10;
@@ -37,7 +38,7 @@ const BATCH_READ_BYTES_MAX: usize = 1 << 20;
 pub(super) fn single_entry_calls() -> Vec<Call> {
     vec![
         command(
-            "space_write",
+            WRITE,
             "/v1/space-writes",
             "Write an entry of a space.",
             write,
@@ -124,13 +125,19 @@ pub(crate) fn limit_batch_reads(
     bytes: &AtomicUsize,
 ) -> Result<CallResult, Failure> {
     let answer = result?;
-    if call.name == READ
-        && bytes.fetch_add(answer.json.len(), Ordering::Relaxed) >= BATCH_READ_BYTES_MAX
-    {
+    if call.name == READ {
+        check_read_bytes(bytes.fetch_add(answer.json.len(), Ordering::Relaxed))?;
+    }
+    Ok(answer)
+}
+
+/// Whether a `batch` message may return another entry, after so many bytes of them.
+pub(super) fn check_read_bytes(earlier_bytes: usize) -> Result<(), Failure> {
+    if earlier_bytes >= BATCH_READ_BYTES_MAX {
         let text = "the batch's answers have reached 1 MiB: send this read again";
         return Err(Failure::retry_after(ErrorCode::Overloaded, text, 0));
     }
-    Ok(answer)
+    Ok(())
 }
 
 /// Checks and normalises a value or a patch. `label` names it in errors.
@@ -236,7 +243,11 @@ pub(crate) async fn read_entry(
         }
         _ => match access.read_local(shared, id) {
             Some(found) => found?,
-            None => access.read_queued(shared, id).await?,
+            None => {
+                let started = access.start_read(shared, id);
+                let confirmed = access.confirm_read(shared, id, started).await;
+                access.finish_read(shared, confirmed).await?
+            }
         },
     };
     entry_of(found)

@@ -7,7 +7,7 @@ pub mod batch;
 mod before_queues;
 mod calls;
 mod count;
-pub(crate) mod direct_read;
+pub(crate) mod direct;
 pub(crate) mod errors;
 pub(crate) mod query;
 mod quota;

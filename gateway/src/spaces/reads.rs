@@ -4,11 +4,10 @@
 //! No read joins a query that has been sent, so each stays linearizable. The gateway's admission limits the waiting reads.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::join_all;
+use grid::Coalescer;
 use grid_core::SlotLayout;
-use parking_lot::Mutex;
 use processing_unit::units;
 use processing_unit::units::spaces::{Answer, Caller, Found, Query, Read};
 use tokio::sync::oneshot;
@@ -20,8 +19,6 @@ use crate::units::query_latest;
 
 /// Limits an answer to about 2 MiB. Further reads start another batch.
 const BATCH_READS_MAX: usize = 32;
-/// A slow query delays the next ones no longer than this.
-const GATHER_TIME_MAX: Duration = Duration::from_millis(5);
 
 type Waiter = oneshot::Sender<Result<Answer, Failure>>;
 
@@ -67,69 +64,68 @@ fn distribute(result: Result<Answer, Failure>, waiters: Vec<Waiter>) {
     }
 }
 
-/// The reads of one partition.
+/// The unsent reads of one partition.
 #[derive(Debug, Default)]
-struct Queue {
-    unsent: Mutex<Vec<Batch>>,
-    in_flight: tokio::sync::Mutex<()>,
-}
+struct Batches(Vec<Batch>);
 
-impl Queue {
-    /// Returns whether the queue was empty, and so needs a [`Self::flush`].
-    fn push(&self, space: &str, caller: &Caller, read: (Uuid, Waiter)) -> bool {
-        let mut unsent = self.unsent.lock();
-        let was_empty = unsent.is_empty();
-        let same = unsent
-            .iter_mut()
-            .rfind(|batch| batch.space == space && batch.caller == *caller);
+impl Batches {
+    fn push(&mut self, space: &str, caller: &Caller, read: (Uuid, Waiter)) {
+        let mut batches = self.0.iter_mut();
+        let same = batches.rfind(|batch| batch.space == space && batch.caller == *caller);
         match same.filter(|batch| batch.reads.len() < BATCH_READS_MAX) {
             Some(batch) => batch.reads.push(read),
-            None => unsent.push(Batch {
+            None => self.0.push(Batch {
                 space: space.to_owned(),
                 caller: caller.clone(),
                 reads: vec![read],
             }),
         }
-        was_empty
     }
 
-    async fn flush(self: Arc<Self>, grid: Arc<Grid>) {
-        let _turn = tokio::time::timeout(GATHER_TIME_MAX, self.in_flight.lock()).await;
-        let batches = std::mem::take(&mut *self.unsent.lock());
-        let mut queries = Vec::with_capacity(batches.len());
-        for batch in batches {
+    async fn send(self, grid: Arc<Grid>) {
+        let mut queries = Vec::with_capacity(self.0.len());
+        for batch in self.0 {
             queries.push(batch.send(&grid));
         }
         join_all(queries).await;
     }
 }
 
-/// A queue for each partition.
+/// A read that is on its way to the leader, whether or not anybody awaits it.
+pub(super) struct ForwardedRead(oneshot::Receiver<Result<Answer, Failure>>);
+
+impl ForwardedRead {
+    pub(super) async fn answer(self) -> Result<Answer, Failure> {
+        let answer = self.0.await;
+        answer.map_err(|_| Failure::from(grid::GridError::Unavailable))?
+    }
+}
+
+/// By partition.
 #[derive(Debug)]
-pub(crate) struct EntryReads(Vec<Arc<Queue>>);
+pub(crate) struct EntryReads(Vec<Arc<Coalescer<Batches>>>);
 
 impl EntryReads {
     pub(crate) fn new(layout: SlotLayout) -> Self {
         Self(layout.iter().map(|_| Arc::default()).collect())
     }
 
-    /// Gives the answer of a linearizable [`Read::Entry`].
-    pub(super) async fn read(
+    /// Starts a linearizable [`Read::Entry`].
+    pub(super) fn forward(
         &self,
         grid: &Arc<Grid>,
         space: &str,
         caller: &Caller,
         id: Uuid,
-    ) -> Result<Answer, Failure> {
-        let queue = &self.0[grid.layout.partition_of(id).0 as usize];
+    ) -> ForwardedRead {
         let (waiter, answer) = oneshot::channel();
-        if queue.push(space, caller, (id, waiter)) {
-            // In this caller's task, a blocked or closed connection would stall the other callers.
-            tokio::spawn(Arc::clone(queue).flush(Arc::clone(grid)));
-        }
-        answer
-            .await
-            .map_err(|_| Failure::from(grid::GridError::Unavailable))?
+        let sender = || {
+            let grid = Arc::clone(grid);
+            move |batches: Batches| batches.send(grid)
+        };
+        self.0[grid.layout.partition_of(id).0 as usize]
+            .join(|batches| batches.push(space, caller, (id, waiter)), sender);
+        ForwardedRead(answer)
     }
 }
 
@@ -139,20 +135,19 @@ mod tests {
 
     #[test]
     fn a_batch_has_one_space_one_set_of_rights_and_a_limited_size() {
-        let queue = Queue::default();
-        let push = |space: &str, is_open: bool| {
+        let mut batches = Batches::default();
+        let mut push = |space: &str, is_open: bool| {
             let caller = Caller {
                 is_open,
                 ..Caller::default()
             };
-            queue.push(space, &caller, (Uuid::nil(), oneshot::channel().0))
+            batches.push(space, &caller, (Uuid::nil(), oneshot::channel().0));
         };
-        assert!(push("a", true));
-        assert!(!push("a", false) && !push("b", true));
-        assert!((0..BATCH_READS_MAX).all(|_| !push("a", true)));
-        let batches = std::mem::take(&mut *queue.unsent.lock());
-        let sizes: Vec<_> = batches.iter().map(|batch| batch.reads.len()).collect();
+        push("a", true);
+        push("a", false);
+        push("b", true);
+        (0..BATCH_READS_MAX).for_each(|_| push("a", true));
+        let sizes: Vec<_> = batches.0.iter().map(|batch| batch.reads.len()).collect();
         assert_eq!(sizes, [BATCH_READS_MAX, 1, 1, 1]);
-        assert!(push("a", true), "a later read needs its own query");
     }
 }

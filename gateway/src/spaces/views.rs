@@ -79,32 +79,49 @@ impl CallResponse for ReadReply {
     }
 
     fn direct_json(&self) -> Option<Vec<u8>> {
-        fn append(json: &mut Vec<u8>, start: &str, field: Option<&impl Serialize>) -> Option<()> {
-            let Some(field) = field else { return Some(()) };
+        let mut json = Vec::with_capacity(self.0.json_bytes());
+        self.0.write_json(&mut json).ok().map(|()| json)
+    }
+}
+
+impl SpaceFound {
+    /// At least the length of the JSON, unless the entry's key or error needs many escapes.
+    pub(super) fn json_bytes(&self) -> usize {
+        let texts = self.entry.as_ref().map_or(0, |entry| {
+            let error = entry.error.as_ref().map_or(0, String::len);
+            entry.key.len() + entry.value.as_str().len() + error
+        });
+        ENTRY_OVERHEAD_BYTES + texts
+    }
+
+    /// Appends the JSON that serde would write.
+    pub(super) fn write_json(&self, json: &mut Vec<u8>) -> serde_json::Result<()> {
+        fn append(
+            json: &mut Vec<u8>,
+            start: &str,
+            field: Option<&impl Serialize>,
+        ) -> serde_json::Result<()> {
+            let Some(field) = field else { return Ok(()) };
             json.extend_from_slice(start.as_bytes());
-            serde_json::to_writer(json, field).ok()
+            serde_json::to_writer(json, field)
         }
 
-        let entry = self.0.entry.as_ref()?;
-        let value = entry.value.as_str().as_bytes();
-        let mut json = Vec::with_capacity(ENTRY_OVERHEAD_BYTES + entry.key.len() + value.len());
-        append(&mut json, r#"{"entry":{"key":"#, Some(&entry.key))?;
+        let Some(entry) = &self.entry else {
+            return serde_json::to_writer(json, self);
+        };
+        append(json, r#"{"entry":{"key":"#, Some(&entry.key))?;
         json.extend_from_slice(br#","value":"#);
-        json.extend_from_slice(value);
-        append(&mut json, r#","version":"#, Some(&entry.version))?;
-        append(&mut json, r#","expires_at":"#, entry.expires_at.as_ref())?;
-        append(
-            &mut json,
-            r#","leased_until":"#,
-            entry.leased_until.as_ref(),
-        )?;
-        append(&mut json, r#","deliveries":"#, entry.deliveries.as_ref())?;
-        append(&mut json, r#","failures":"#, entry.failures.as_ref())?;
-        append(&mut json, r#","error":"#, entry.error.as_ref())?;
-        append(&mut json, r#","kind":"#, entry.kind.as_ref())?;
-        append(&mut json, r#","tentative":"#, entry.tentative.as_ref())?;
+        json.extend_from_slice(entry.value.as_str().as_bytes());
+        append(json, r#","version":"#, Some(&entry.version))?;
+        append(json, r#","expires_at":"#, entry.expires_at.as_ref())?;
+        append(json, r#","leased_until":"#, entry.leased_until.as_ref())?;
+        append(json, r#","deliveries":"#, entry.deliveries.as_ref())?;
+        append(json, r#","failures":"#, entry.failures.as_ref())?;
+        append(json, r#","error":"#, entry.error.as_ref())?;
+        append(json, r#","kind":"#, entry.kind.as_ref())?;
+        append(json, r#","tentative":"#, entry.tentative.as_ref())?;
         json.extend_from_slice(b"}}");
-        Some(json)
+        Ok(())
     }
 }
 

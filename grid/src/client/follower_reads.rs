@@ -13,100 +13,84 @@ use grid_core::erased::Partition;
 use parking_lot::Mutex;
 use tokio::sync::SetOnce;
 
-use super::{ROUTE_CHECK_PERIOD, Router};
 use crate::cluster::grid_view::GridView;
+use crate::coalescer::Coalescer;
 use crate::node_id::NodeId;
 use crate::replica::member::RaftMember;
 use crate::service::wire::SERVICE_APPLIED_INDEXES;
 
-/// Reads gather while the peer's previous exchange is in flight, but no longer than this.
-const GATHER_TIME_MAX: Duration = Duration::from_millis(5);
+/// After this time, the reads of an exchange become queries, which find a new leader.
+const EXCHANGE_TIMEOUT: Duration = Duration::from_millis(250);
 
 type Indexes = Arc<SetOnce<BTreeMap<PartitionId, u64>>>;
 
 #[derive(Default)]
-struct Peer {
-    /// The partitions of the exchange that has not been sent, and the place for its result.
-    unsent: Option<(BTreeSet<PartitionId>, Indexes)>,
-    in_flight: Arc<tokio::sync::Mutex<()>>,
+struct Exchange {
+    partitions: BTreeSet<PartitionId>,
+    indexes: Indexes,
 }
 
-/// The exchanges of a router and its clones.
+impl Exchange {
+    async fn send(self, view: Arc<GridView>, node: NodeId) {
+        let service = SERVICE_APPLIED_INDEXES;
+        let reply = view.call(node, service, &self.partitions, EXCHANGE_TIMEOUT);
+        // Only this task sets the result.
+        let _ = self.indexes.set(reply.await.unwrap_or_default());
+    }
+}
+
+/// The exchanges of a router and its clones, by peer.
 #[derive(Default)]
-pub(super) struct Exchanges(Mutex<BTreeMap<NodeId, Peer>>);
+pub(super) struct Exchanges(Mutex<BTreeMap<NodeId, Arc<Coalescer<Exchange>>>>);
 
 impl Exchanges {
-    async fn send(
-        self: Arc<Self>,
-        view: Arc<GridView>,
-        node: NodeId,
-        in_flight: Arc<tokio::sync::Mutex<()>>,
-    ) {
-        let _turn = tokio::time::timeout(GATHER_TIME_MAX, in_flight.lock()).await;
-        let unsent = self
-            .0
-            .lock()
-            .get_mut(&node)
-            .and_then(|peer| peer.unsent.take());
-        if let Some((partitions, indexes)) = unsent {
-            let reply = view.call(
-                node,
-                SERVICE_APPLIED_INDEXES,
-                &partitions,
-                ROUTE_CHECK_PERIOD,
-            );
-            // Only this task sets the result.
-            let _ = indexes.set(reply.await.unwrap_or_default());
-        }
-    }
-}
-
-impl Router {
-    /// Calls `read` with the state of the local follower, if the leader confirms that it has the same. Such a read is
-    /// linearizable. `read` must be quick, because it blocks new entries from being applied. After `None`, send a query.
-    pub async fn read_on_follower<T>(
+    pub(super) fn join(
         &self,
-        partition: PartitionId,
-        read: impl FnOnce(&dyn Partition) -> T,
-    ) -> Option<T> {
-        let member = self.replica(partition)?;
-        let index = *self
-            .join_exchange(&member, partition)?
-            .wait()
-            .await
-            .get(&partition)?;
-        let answer = member.replica.read_loaded(|state| {
-            (state.applied_index() == index && !member.replica.has_diverged()).then(|| read(state))
-        })??;
-        member.queries.increment(1);
-        Some(answer)
-    }
-
-    /// `None` if an exchange would probably only delay the read.
-    fn join_exchange(&self, member: &RaftMember, partition: PartitionId) -> Option<Indexes> {
-        let view = &self.grid_view;
-        let leader = member
-            .leadership
-            .borrow()
-            .leader
-            .filter(|leader| *leader != view.node)?;
+        view: &Arc<GridView>,
+        member: Arc<RaftMember>,
+    ) -> Option<FollowerRead> {
+        let leader = member.leadership.borrow().leader;
+        let leader = leader.filter(|leader| *leader != view.node)?;
         if !(member.is_serving() && member.group.has_applied_its_log() && view.has_follower_reads())
             || view.detour(leader).is_some()
         {
             return None;
         }
-        let mut peers = self.exchanges.0.lock();
-        let Peer { unsent, in_flight } = peers.entry(leader).or_default();
-        let (partitions, indexes) = unsent.get_or_insert_with(|| {
-            // In the caller's task, a blocked or closed connection would stall the other callers.
-            tokio::spawn(Arc::clone(&self.exchanges).send(
-                Arc::clone(view),
-                leader,
-                Arc::clone(in_flight),
-            ));
-            Default::default()
-        });
-        partitions.insert(partition);
-        Some(Arc::clone(indexes))
+        let add = |exchange: &mut Exchange| {
+            exchange.partitions.insert(member.replica.partition());
+            Arc::clone(&exchange.indexes)
+        };
+        let sender = || {
+            let view = Arc::clone(view);
+            move |exchange: Exchange| exchange.send(view, leader)
+        };
+        let indexes = self.0.lock().entry(leader).or_default().join(add, sender);
+        Some(FollowerRead { member, indexes })
+    }
+}
+
+/// A read whose exchange is under way, whether or not anybody awaits it.
+pub struct FollowerRead {
+    member: Arc<RaftMember>,
+    indexes: Indexes,
+}
+
+impl std::fmt::Debug for FollowerRead {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "FollowerRead({})", self.member.replica.partition())
+    }
+}
+
+impl FollowerRead {
+    /// Calls `read` with the follower's state, if the leader confirms that it has the same. `read` must be quick, because it
+    /// blocks new entries from being applied. After `None`, send a query.
+    pub async fn finish<T>(&self, read: impl FnOnce(&dyn Partition) -> T) -> Option<T> {
+        let replica = &self.member.replica;
+        let index = *self.indexes.wait().await.get(&replica.partition())?;
+        let answer = replica.read_loaded(|state| {
+            (state.applied_index() == index && !replica.has_diverged()).then(|| read(state))
+        })??;
+        self.member.queries.increment(1);
+        Some(answer)
     }
 }

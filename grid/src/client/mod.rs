@@ -11,7 +11,7 @@ mod commands;
 pub(crate) mod connection;
 pub(crate) mod doubt;
 mod each;
-mod follower_reads;
+pub(crate) mod follower_reads;
 mod gateway_clock;
 mod gathering;
 mod inquiries;
@@ -44,6 +44,7 @@ use crate::platform::remaining;
 use crate::raft::ProposalError;
 use crate::replica::member::{CommitReceiver, RaftMember};
 use crate::transport::Lane;
+use follower_reads::FollowerRead;
 
 pub use crate::proposer::command::EncodedCommand;
 pub use commands::{CommandRequest, Executed};
@@ -75,6 +76,15 @@ pub struct Router {
 impl std::fmt::Debug for Router {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Router({})", self.grid_view.node)
+    }
+}
+
+impl Router {
+    /// Starts a linearizable read on the local follower. `None` if that would probably only delay it: send a query instead.
+    #[must_use]
+    pub fn begin_follower_read(&self, partition: PartitionId) -> Option<FollowerRead> {
+        let member = self.replica(partition)?;
+        self.exchanges.join(&self.grid_view, member)
     }
 }
 

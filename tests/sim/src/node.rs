@@ -192,7 +192,7 @@ async fn read_locally(
     };
     match client.read_under_lease(partition, read) {
         Some(answered) => answered,
-        None => client.read_on_follower(partition, read).await?,
+        None => client.begin_follower_read(partition)?.finish(read).await?,
     }
 }
 

@@ -12,6 +12,7 @@ mod no_apps;
 mod owners;
 mod partial_lists;
 mod payments;
+mod plain_calls;
 mod replicas;
 mod rust_client;
 mod spaces;
