@@ -3,6 +3,7 @@
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 
 use grid_core::SlotLayout;
 use nix::sys::signal::Signal;
@@ -64,10 +65,15 @@ impl FaultyClocks {
     }
 
     async fn start_nodes(&self) -> Nodes {
+        self.start_nodes_with(&[]).await
+    }
+
+    pub(crate) async fn start_nodes_with(&self, more: &[(&str, &str)]) -> Nodes {
         let environment = self.variables(&self.directory.join("clock-{id}"));
         let environment = environment
             .each_ref()
             .map(|(name, value)| (*name, value.as_str()));
+        let environment = [&environment, more].concat();
         Nodes::start_with(&self.directory, "--no-database", &environment).await
     }
 
@@ -79,6 +85,15 @@ impl FaultyClocks {
     /// Lets time pass for a node as if its machine had been suspended.
     fn suspend(&self, node: u64, seconds: i64) {
         self.write(node, &seconds.to_ne_bytes().repeat(2));
+    }
+
+    /// Takes `stop` off the monotonic clock of a node that has been stopped for at least so long.
+    pub(crate) fn hide_stop(&self, node: u64, stop: Duration) {
+        let mut numbers = std::fs::read(self.control(node)).expect("written at the start");
+        numbers.resize(3 * size_of::<i64>(), 0);
+        let missed_ns = &mut numbers.as_chunks_mut().0[2];
+        *missed_ns = (u64::from_ne_bytes(*missed_ns) + stop.as_nanos() as u64).to_ne_bytes();
+        self.write(node, &numbers);
     }
 
     fn write(&self, node: u64, bytes: &[u8]) {

@@ -1,4 +1,4 @@
-//! The checker `porcupine-rs` judges a history of calls to a space, made while leaders are cut off, paused and killed.
+//! The checker `porcupine-rs` judges a history of calls to a space, made while leaders are cut off, paused, suspended and killed.
 //!
 //! A command with an unknown outcome is repeated under its idempotency key until it is answered. It enters the history once, from
 //! its first attempt to that answer, so a retry that applies twice is a violation too. Only failed reads are left out.
@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use grid_core::SlotLayout;
@@ -16,6 +16,7 @@ use processing_unit::units::spaces::Key;
 use serde_json::{Value, json};
 use tokio::time::{Interval, MissedTickBehavior};
 
+use crate::cluster::clocks::FaultyClocks;
 use crate::support::caller::{ATTEMPT_TIMEOUT, Caller, create_space, is_transient, next_answer};
 use crate::support::link::LinkState;
 use crate::support::nodes::{NODES, Nodes};
@@ -307,10 +308,17 @@ enum Fault {
     Kill,
     OnlySends,
     OnlyReceives,
+    /// A pause that the node's monotonic clock, and so its timers, do not show.
+    Suspension,
 }
 
 /// Strikes the leader of a key's partition, and repairs the fault once the other nodes have overwritten every key.
-async fn inject(nodes: &mut Nodes, history: &History, fault: Fault, key: usize) {
+async fn inject(
+    (nodes, clocks): (&mut Nodes, &FaultyClocks),
+    history: &History,
+    fault: Fault,
+    key: usize,
+) {
     let id = Key::new(SPACE, &key_name(key)).expect("a valid key").id;
     let partition = SlotLayout::new(4).expect("in range").partition_of(id).0;
     let leader = wait_for("the partition is led", async || {
@@ -323,7 +331,7 @@ async fn inject(nodes: &mut Nodes, history: &History, fault: Fault, key: usize) 
     let mut at_leader = Grid::connect_at(nodes.url(leader), person(1)).await;
     println!("{fault:?} of node {leader} at time {:?}", history.clock);
     match fault {
-        Fault::Pause => nodes.signal(leader, Signal::SIGSTOP),
+        Fault::Pause | Fault::Suspension => nodes.signal(leader, Signal::SIGSTOP),
         Fault::Kill => nodes.kill(leader),
         Fault::CutOff | Fault::OnlySends | Fault::OnlyReceives => {
             for other in &others {
@@ -336,6 +344,7 @@ async fn inject(nodes: &mut Nodes, history: &History, fault: Fault, key: usize) 
             }
         }
     }
+    let struck_at = Instant::now();
     history
         .call_each_key(nodes, &others, Request::Write { if_version: None })
         .await;
@@ -357,6 +366,11 @@ async fn inject(nodes: &mut Nodes, history: &History, fault: Fault, key: usize) 
     history.await_progress().await;
     match fault {
         Fault::Pause => nodes.signal(leader, Signal::SIGCONT),
+        Fault::Suspension => {
+            // A beat is left, because the signal has taken a moment to stop all threads.
+            clocks.hide_stop(leader, struck_at.elapsed().saturating_sub(BEAT));
+            nodes.signal(leader, Signal::SIGCONT);
+        }
         Fault::Kill => nodes.run_node(leader),
         _ => nodes.set_all_links(LinkState::Open),
     }
@@ -410,8 +424,11 @@ fn assert_linearizable(history: &[Operation<Register>]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_space_is_linearizable_under_faults_and_its_stale_reads_are_not() {
     let folder = tempfile::tempdir().expect("temporary directory");
+    let Some(clocks) = FaultyClocks::build(folder.path()) else {
+        return;
+    };
     let quiet = [("RUST_LOG", "info,openraft=warn")];
-    let mut nodes = Nodes::start_with(folder.path(), "--no-database", &quiet).await;
+    let mut nodes = clocks.start_nodes_with(&quiet).await;
     create_space(&nodes, SPACE, &json!({})).await;
     let history = Arc::new(History::default());
     history
@@ -440,14 +457,15 @@ async fn a_space_is_linearizable_under_faults_and_its_stale_reads_are_not() {
         Fault::Kill,
         Fault::OnlySends,
         Fault::OnlyReceives,
+        Fault::Suspension,
     ];
     let rounds = short_or_full(3, faults.len() * KEYS);
     for round in 0..rounds {
         Box::pin(inject(
-            &mut nodes,
+            (&mut nodes, &clocks),
             &history,
             faults[round % faults.len()],
-            round % KEYS,
+            (round + round / faults.len()) % KEYS,
         ))
         .await;
     }
