@@ -5,13 +5,13 @@
 . ./scripts/database.sh
 . ./scripts/media-server.sh
 
-bun_version=1.4.4
+bun_version=1.5.0
 websockets_version=17.4
-fastjsonschema_version=2.22.3
+fastjsonschema_version=2.23.0
 flit_version=4.2.0
 wasm_target=wasm32-unknown-unknown
 
-# Where rustup cannot add the target, conda-forge's Rust builds the examples.
+# Where rustup cannot add the target, conda-forge's older Rust builds the examples, so the SDK uses nothing newer.
 install_wasm_target() {
     rustup target add "$wasm_target" 2>/dev/null && return
     have micromamba && install_from_conda wasm-rust rust=1.96 "rust-std-$wasm_target=1.96" &&

@@ -1,4 +1,4 @@
-/** The package's entry point in Node.js. It uses the WebSocket of `ws`, because Node.js 20 has no global one. */
+/** The package's entry point in Node.js. It uses the WebSocket of `ws`, because the global one never finishes closing to a silent gateway. */
 /** @import { SpacegridOptions } from "./spacegrid.js" */
 import { WebSocket } from "ws";
 import { Router } from "./routing.js";

@@ -14,7 +14,7 @@ PROGRAMS = {"redis": ["REDIS"], "redis-sale": ["REDIS", "BUN"], "tarantool": ["T
 INSTALLATIONS = {
     "REDIS": "apt-get install redis-server",
     "TARANTOOL": "apt-get install tarantool",
-    "BUN": "npm install --global bun@1.4.4",
+    "BUN": "npm install --global bun@1.5.0",
 }
 
 

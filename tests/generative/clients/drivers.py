@@ -55,8 +55,7 @@ def launchers(binary: Path, clients: Path = HERE.parents[2] / "client") -> list[
     python, rust = [sys.executable, str(HERE / "driver.py")], binary.with_name("client-driver")
     found = [Launcher(f"python-{kind}", [*python, kind], str(clients / "python")) for kind in ("async", "blocking")]
     if node := shutil.which("node"):
-        flags = ["--experimental-websocket", "--no-warnings"]
-        found.append(Launcher("javascript", [node, *flags, str(HERE / "driver.js"), str(clients.resolve() / "npm")]))
+        found.append(Launcher("javascript", [node, str(HERE / "driver.js"), str(clients.resolve() / "npm")]))
     return found + [Launcher("rust", [str(rust)])] * rust.is_file()
 
 
