@@ -403,7 +403,7 @@ fn openraft_is_named_in_one_folder_only() {
 const WALL_CLOCK_READINGS: [&str; 9] = [
     "SystemTime::now",
     "Timestamp::now",
-    "Zoned::now",
+    "ZonedDateTime::now",
     "wall_now(",
     "wall_clock(",
     "< now() ",
@@ -695,7 +695,7 @@ fn definer<'a>(
         match used.iter().find(is_source) {
             Some((source, _)) => path = source,
             // The import of a whole module says nothing about the items that are used.
-            None => return Some(module).filter(|_| item != "self" && !modules.contains_key(path)),
+            None => return (item != "self" && !modules.contains_key(path)).then_some(module),
         }
     }
     None

@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 300
     container:
       # The programs need the glibc that they are linked with, so they are built on the oldest supported Debian.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Tests make network namespaces, and --init reaps the processes that they kill.
       options: --privileged --init
     steps:
@@ -26,7 +26,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       # .ci/run installs its other tools itself, some of them with micromamba.
       - uses: mamba-org/setup-micromamba@v2
         with:

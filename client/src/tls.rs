@@ -92,6 +92,7 @@ fn explain(authority: &str, error: io::Error) -> io::Error {
 }
 
 /// Names the cryptography provider, because rustls panics if it has to choose among several in the user's program.
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 fn config(store: RootCertStore) -> Result<Arc<ClientConfig>, rustls::Error> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = ClientConfig::builder_with_provider(provider);

@@ -103,7 +103,7 @@ pub fn is_set(file: Option<&Path>, key: &str) -> bool {
 
 fn with_sources(mut figment: Figment, file: Option<&Path>, keys: Keys<'_>) -> Figment {
     if let Some(path) = file {
-        figment = figment.merge(Filtered(WithAliases(Toml::file_exact(path)), keys));
+        figment = figment.merge(Filtered(WithAliases(Toml::file(path).search(false)), keys));
     }
     figment.merge(Filtered(WithAliases(environment()), keys))
 }
@@ -165,7 +165,7 @@ fn environment() -> Env {
 fn written_key(file: Option<&Path>, key: &str) -> String {
     key_as_configured(key, |key| {
         Figment::from(environment()).contains(key)
-            || file.is_some_and(|path| Figment::from(Toml::file_exact(path)).contains(key))
+            || file.is_some_and(|path| Figment::from(Toml::file(path).search(false)).contains(key))
     })
 }
 

@@ -189,6 +189,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     async fn an_https_client_trusts_only_its_authority_and_refuses_plain_http() {
         let issue = || rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
         let (own, foreign) = (issue(), issue());

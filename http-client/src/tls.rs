@@ -66,6 +66,7 @@ pub(crate) fn authorities_in(file: &Path) -> io::Result<Authorities> {
 }
 
 /// Starts a TLS configuration that trusts only `roots`.
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 pub fn trusting(roots: RootCertStore) -> ConfigBuilder<ClientConfig, WantsClientCert> {
     ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
         .with_safe_default_protocol_versions()

@@ -37,6 +37,7 @@ struct Verifier {
 }
 
 impl Verifier {
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     fn new(ca_file: Option<&Path>, server_name: Option<ServerName<'static>>) -> io::Result<Self> {
         let (roots, trusted) = match ca_file {
             Some(file) => tls::authorities_in(file)?,

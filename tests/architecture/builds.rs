@@ -104,7 +104,6 @@ fn the_platform_uses_no_library_feature_that_only_the_applications_or_tests_enab
         ("rustls", "log", &[]),
         ("rustls", "logging", &[]),
         ("serde", "alloc", &[]),
-        ("smallvec", "write", &["SmallVec<[u8"]),
         ("tokio-rustls", "logging", &[]),
         ("tokio-util", "io", &["tokio_util::io"]),
     ];

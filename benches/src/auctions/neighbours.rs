@@ -253,7 +253,7 @@ impl Neighbours {
         let mut ticks = tokio::time::interval(Duration::from_secs(1) / rate_per_s);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
         let mut requests = JoinSet::new();
-        for number in 0.. {
+        for number in 0..usize::MAX {
             ticks.tick().await;
             while requests.try_join_next().is_some() {}
             if requests.len() >= IN_FLIGHT_MAX {

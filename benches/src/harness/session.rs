@@ -413,7 +413,6 @@ mod tests {
 
     async fn accept(listener: &TcpListener) -> WebSocketStream<TcpStream> {
         let (stream, _) = listener.accept().await.expect("a client");
-        #[expect(clippy::result_large_err, reason = "the library's own signature")]
         let agree = |_: &Request, mut response: Response| -> Result<Response, ErrorResponse> {
             let protocol = HeaderValue::from_static(spacegrid_client::SUBPROTOCOL);
             response

@@ -124,7 +124,7 @@ impl Sale {
         let elapsed = start.elapsed().as_secs_f64() / self.pacing.over.as_secs_f64();
         let due = (self.for_sale as f64 * elapsed.min(1.0)) as u64;
         self.selling
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |selling| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |selling| {
                 (selling + seats <= due).then_some(selling + seats)
             })
             .is_ok()

@@ -178,7 +178,6 @@ pub fn error_report(error: &anyhow::Error) -> ErrorReport {
 }
 
 /// Prints the error, unless it is already reported, and returns the program's exit code.
-#[must_use]
 pub fn report_outcome(output: Output, outcome: anyhow::Result<()>) -> ExitCode {
     let Err(error) = outcome else {
         return ExitCode::SUCCESS;

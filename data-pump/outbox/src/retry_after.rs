@@ -15,7 +15,7 @@ pub fn retry_after(headers: &HeaderMap) -> Option<Duration> {
         Ok(seconds) => Duration::from_secs(seconds),
         Err(_) => {
             // The service's own clock, which may differ from ours.
-            let now = date(header::DATE).unwrap_or_else(|| grid::time::now_utc().into());
+            let now = date(header::DATE).or_else(|| grid::time::now_utc().try_into().ok())?;
             date(header::RETRY_AFTER)?.duration_since(now).ok()?
         }
     };

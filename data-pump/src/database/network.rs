@@ -99,6 +99,7 @@ async fn forward(
 }
 
 /// Creates a CA. Returns the path of its certificate, and a TLS acceptor with a server certificate that it signed.
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 pub(super) fn create_test_ca(folder: &Path) -> (PathBuf, TlsAcceptor) {
     let key = KeyPair::generate().expect("a key");
     let mut authority = CertificateParams::new(Vec::new()).expect("no names");

@@ -148,6 +148,7 @@ mod tests {
     }
 
     /// Returns the `CONNECT` that a TLS-first broker receives. NATS 2.9 lacks that mode, so the test plays the broker.
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     async fn login_with(credentials: &str) -> Value {
         let folder = tempfile::tempdir().unwrap();
         let file = |name: &str, text: &str| {

@@ -49,7 +49,7 @@ impl Shared {
 /// Runs for the lifetime of the gateway.
 pub(crate) async fn keep_probing(shared: &Shared) {
     let (mut failing, mut probes_all, mut wait) = (BTreeSet::new(), true, PROBE_WAIT);
-    for turn in 0.. {
+    for turn in (0..=usize::MAX).cycle() {
         let (started, was_ready) = (Instant::now(), shared.unready_reason().is_none());
         let targets = match probes_all {
             true => shared.grid.layout.iter().collect(),

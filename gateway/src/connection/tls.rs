@@ -189,6 +189,7 @@ fn read(certificate_file: &PathBuf, key_file: &PathBuf) -> Result<PemFiles, TlsE
     })
 }
 
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 fn acceptor(
     texts: &PemFiles,
     certificate_file: &PathBuf,
@@ -244,6 +245,7 @@ mod tests {
         TlsTerminator::new(directory.join("crt"), directory.join("key"))
     }
 
+    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     fn connector(
         trusted: &CertificateDer<'static>,
         version: &'static rustls::SupportedProtocolVersion,

@@ -65,7 +65,7 @@ impl TokenBucket {
         let excess_ns = |full_at_ns| (next_ns(full_at_ns) - now_ns).saturating_sub(limit.burst_ns);
         let take = |full_at_ns| (excess_ns(full_at_ns) == 0).then(|| next_ns(full_at_ns));
         self.full_at_ns
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take)
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, take)
             .map(drop)
             .map_err(|full_at_ns| excess_ns(full_at_ns).div_ceil(1_000_000))
     }
@@ -76,7 +76,7 @@ impl TokenBucket {
         let refund = |full_at_ns: u64| Some(full_at_ns.saturating_sub(cost_ns));
         let _ = self
             .full_at_ns
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, refund);
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, refund);
     }
 
     /// Whether the bucket is full, and so equivalent to a new one.

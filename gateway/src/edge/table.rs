@@ -49,7 +49,7 @@ impl Limiters {
     pub(super) fn open(self: &Arc<Self>, max: usize) -> Option<ConnectionSlot> {
         let has_room = self
             .open
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |open| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |open| {
                 (open < max).then_some(open + 1)
             })
             .is_ok();

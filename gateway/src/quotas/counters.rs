@@ -88,7 +88,7 @@ impl Counters {
         now_ns: u64,
     ) -> Result<(), Exhausted> {
         debug_assert!(debits.is_sorted_by(|one, next| one.scope < next.scope));
-        let mut locked: SmallVec<[_; 4]> = SmallVec::new();
+        let mut locked: SmallVec<_, 4> = SmallVec::new();
         for debit in debits {
             let buckets = self.shard(debit).lock();
             let full_at_ns = buckets.get(&debit.key);

@@ -199,7 +199,7 @@ impl Usage {
 
 /// A use that was counted. Dropping it keeps the count, so a client gains nothing by disconnecting.
 #[derive(Debug, Default)]
-pub struct Charge<'a>(Option<(&'a Counters, SmallVec<[Debit; 4]>)>);
+pub struct Charge<'a>(Option<(&'a Counters, SmallVec<Debit, 4>)>);
 
 impl Charge<'_> {
     pub fn refund(&self) {
@@ -276,7 +276,7 @@ impl Quotas {
             true => (1, u64::MAX),
             false => (debits.len(), period_ns),
         };
-        let debits: SmallVec<_> = debits.into_iter().flatten().take(buckets).collect();
+        let debits: SmallVec<_, _> = debits.into_iter().flatten().take(buckets).collect();
         let counters = &self.counters[usage.meter as usize];
         counters.take(
             &debits,

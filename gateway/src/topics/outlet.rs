@@ -439,7 +439,7 @@ mod tests {
     fn the_gauge_tracks_queued_events() {
         let counted = Arc::new(Counted::default());
         let begin = || {
-            let waiting = Gauge::from_arc(Arc::clone(&counted));
+            let waiting = Gauge::from_arc(Arc::<Counted>::clone(&counted));
             let outlet = Outlet::queue_only((16, 4), waiting);
             subscribe(&outlet);
             for index in 1..4 {

@@ -57,7 +57,7 @@ fn sorted_if_flat(input: &str) -> Option<String> {
         return None;
     }
     let mut rest = input.strip_prefix('{')?.strip_suffix('}')?;
-    let mut fields = SmallVec::<[(&str, &str); 8]>::new();
+    let mut fields = SmallVec::<(&str, &str), 8>::new();
     while !rest.is_empty() {
         let (name, value) = rest.strip_prefix('"')?.split_once('"')?;
         let value = value.strip_prefix(':')?;

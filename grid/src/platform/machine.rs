@@ -49,8 +49,10 @@ pub(crate) mod fs {
 
     /// Dates a file by the grid's time instead of the machine's clock, for a file that expires.
     pub(crate) fn date_by_grid_time(path: &Path) {
-        let dated =
-            File::open(path).and_then(|file| file.set_modified(crate::time::now_utc().into()));
+        let now = crate::time::now_utc()
+            .try_into()
+            .map_err(std::io::Error::other);
+        let dated = now.and_then(|now| File::open(path)?.set_modified(now));
         if let Err(error) = dated {
             tracing::debug!(%error, "a file keeps the date of the machine's clock");
         }

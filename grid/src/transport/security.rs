@@ -247,6 +247,7 @@ impl Files {
     }
 }
 
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }

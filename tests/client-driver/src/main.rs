@@ -1,7 +1,5 @@
 //! The Rust client's driver. `tests/generative/clients/drivers.py` describes its protocol.
 
-#![expect(clippy::print_stdout, reason = "the protocol")]
-
 use std::time::Duration;
 
 use serde_json::{Value, json};

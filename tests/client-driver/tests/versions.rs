@@ -54,7 +54,7 @@ fn changed_clients_have_a_higher_version_than_the_released_ones() {
     let now = [
         version_in("cli/Cargo.toml"),
         version,
-        format!("{:x}", hasher.finalize()),
+        hex::encode(hasher.finalize()),
     ];
     let patch = |version: &str| {
         version

@@ -89,7 +89,7 @@ impl Showcase {
         });
         assert_eq!(
             logged.await,
-            format!("{:x}  {name}\n", Sha256::digest(frames))
+            format!("{}  {name}\n", hex::encode(Sha256::digest(frames)))
         );
         wait_for("the empty segment is removed", async || {
             (!empty.exists()).then_some(())

@@ -32,7 +32,7 @@ fn euros(amount: &str) -> Value {
 }
 
 fn sha256(content: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(content))
+    hex::encode(Sha256::digest(content))
 }
 
 fn assert_has_in_order(whole: &str, parts: &[&str]) {

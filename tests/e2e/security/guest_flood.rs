@@ -155,7 +155,7 @@ async fn run(guest: User, flood: Flood, responses: Arc<AtomicUsize>) {
         response.json::<Value>().await.ok()
     };
     let mut request_id = json!(person(9));
-    for round in 0_u64.. {
+    for round in 0..u64::MAX {
         match &flood {
             Flood::Http(path, body) => drop(post(path, body.clone()).await),
             Flood::Socket(message) => flood_socket(&guest, message, &responses).await,

@@ -60,7 +60,8 @@ fn cargo(project: &Path, arguments: &[&str]) {
     let output = tool("cargo")
         .current_dir(project)
         .args(arguments)
-        .arg("--jobs=1")
+        // The Rust of `TEST_WASM_TOOLCHAIN` may be older than the SDK requires.
+        .args(["--jobs=1", "--ignore-rust-version"])
         .output()
         .expect("cargo");
     let (out, errors) = (

@@ -98,7 +98,7 @@ pub fn seconds_to_ms(seconds: u64, field: &str) -> Result<u64, Failure> {
 pub fn zoned_text(at: app_rules::Moment, zone: &jiff::tz::TimeZone) -> String {
     let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
     let at = jiff::Timestamp::from_millisecond(at_ms).unwrap_or_default();
-    at.to_zoned(zone.clone()).to_string()
+    at.to_zoned_datetime(zone.clone()).to_string()
 }
 
 #[cfg(test)]

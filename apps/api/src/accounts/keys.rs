@@ -107,10 +107,10 @@ impl AccountKeys {
     pub(crate) fn new(ticket_key: &KeyRing) -> Self {
         let derive = |purpose: &str| ticket_key.map(|key| derive_key(key, purpose));
         let secrets = derive("spacegrid tokens of accounts");
-        let signing = EncodingKey::from_secret(secrets.signing());
+        let signing = EncodingKey::from_secret(secrets.signing()).expect("not empty");
         let checking = secrets
             .accepted()
-            .map(|secret| DecodingKey::from_secret(secret))
+            .map(|secret| DecodingKey::from_secret(secret).expect("not empty"))
             .collect();
         let sample = jsonwebtoken::encode(&header(), &(), &signing).unwrap_or_default();
         let mut validation = Validation::new(Algorithm::HS256);

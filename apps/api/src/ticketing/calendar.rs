@@ -7,7 +7,7 @@ use app_rules::ticketing::show::DateShift;
 use grid_core::Timestamp;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
-use jiff::{Span, Zoned};
+use jiff::{Span, ZonedDateTime};
 
 /// When an event starts, and the time zone of its venue.
 #[derive(Clone, Copy, Debug)]
@@ -16,9 +16,9 @@ pub(super) struct Start<'a> {
     pub(super) zone: &'a TimeZone,
 }
 
-fn zoned(at: Moment, zone: &TimeZone) -> Option<Zoned> {
+fn zoned(at: Moment, zone: &TimeZone) -> Option<ZonedDateTime> {
     let at = jiff::Timestamp::from_millisecond(at.0.as_millis().try_into().ok()?);
-    Some(at.ok()?.to_zoned(zone.clone()))
+    Some(at.ok()?.to_zoned_datetime(zone.clone()))
 }
 
 /// A local time that the clocks skip becomes the time after the gap; one that they repeat is its first occurrence.
@@ -105,7 +105,7 @@ mod tests {
 
     /// Reads `2036-03-01T20:00[Europe/Berlin]`.
     fn read(text: &str) -> (Moment, TimeZone) {
-        let at: Zoned = text.parse().expect("a zoned time");
+        let at: ZonedDateTime = text.parse().expect("a zoned time");
         let ms = at.timestamp().as_millisecond() as u64;
         (Moment(Timestamp::from_millis(ms)), at.time_zone().clone())
     }

@@ -107,7 +107,7 @@ async fn create_events(
     is_showcase: bool,
     level: u16,
 ) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
-    let now = grid::time::now_utc().to_zoned(venue_zone());
+    let now = grid::time::now_utc().to_zoned_datetime(venue_zone());
     let mut venue: Value = serde_json::from_str(sample::ARENA)?;
     let mut concert = programme::concert(&now)?;
     if is_showcase {

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use cli_shared::api::Api;
 use futures_util::future::try_join_all;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde_json::{Value, json};
 
 use super::sales::upload_picture;
@@ -30,7 +30,7 @@ fn id_of(event: &Value) -> anyhow::Result<String> {
 /// Creates the shows. The first is the arena's concert, whose event is already on sale.
 pub(crate) async fn create(
     api: &Api,
-    now: &Zoned,
+    now: &ZonedDateTime,
     (concert, concert_id): (SampleShow, &str),
     level: u16,
 ) -> anyhow::Result<Vec<Show>> {

@@ -121,7 +121,9 @@ pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow:
 
 /// Whether the date is so far in the future that the grid requires confirmation.
 fn is_in_future(date: Date) -> bool {
-    let begins = date.to_zoned(TimeZone::UTC).map(|day| day.timestamp());
+    let begins = date
+        .to_zoned_datetime(TimeZone::UTC)
+        .map(|day| day.timestamp());
     let ahead = SignedDuration::from_millis(AHEAD_MS_MAX.cast_signed());
     begins.is_ok_and(|begins| begins.duration_since(grid::time::now_utc()) > ahead)
 }

@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, anyhow};
 use app_rules::Currency;
-use jiff::{Span, Timestamp, Zoned};
+use jiff::{Span, Timestamp, ZonedDateTime};
 use plans::{ImportOptions, Source};
 use serde_json::{Value, json};
 use sheets::columns::Columns;
@@ -43,14 +43,14 @@ pub(crate) struct SampleShow {
 
 /// The given local time, `days` days from now.
 pub(crate) fn local_time(
-    now: &Zoned,
+    now: &ZonedDateTime,
     days: i64,
     (hour, minute): (i8, i8),
 ) -> anyhow::Result<Timestamp> {
     let day = now.date().checked_add(Span::new().days(days))?;
     let then = day
         .at(hour, minute, 0, 0)
-        .to_zoned(now.time_zone().clone())?;
+        .to_zoned_datetime(now.time_zone().clone())?;
     Ok(then.timestamp())
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn local_time(
 pub(crate) const CONCERT: (i64, (i8, i8)) = (30, (20, 0));
 
 /// The arena's concert.
-pub(crate) fn concert(now: &Zoned) -> anyhow::Result<SampleShow> {
+pub(crate) fn concert(now: &ZonedDateTime) -> anyhow::Result<SampleShow> {
     Ok(SampleShow {
         motif: Motif::Aurora,
         artist: json!({
@@ -79,7 +79,7 @@ pub(crate) fn concert(now: &Zoned) -> anyhow::Result<SampleShow> {
 }
 
 /// The other shows. They are scheduled after the concert, so that it stays first in every list.
-pub(crate) fn other_shows(now: &Zoned) -> anyhow::Result<Vec<SampleShow>> {
+pub(crate) fn other_shows(now: &ZonedDateTime) -> anyhow::Result<Vec<SampleShow>> {
     Ok(vec![jazz(now)?, dance(now)?, strings(now)?])
 }
 
@@ -112,7 +112,7 @@ fn club() -> anyhow::Result<Value> {
     Ok(json!(plan.context("the sample club")?))
 }
 
-fn jazz(now: &Zoned) -> anyhow::Result<SampleShow> {
+fn jazz(now: &ZonedDateTime) -> anyhow::Result<SampleShow> {
     let event = json!({
         "name": "After Midnight", "artist": "Ida Marlowe Quartet", "venue": "The Lantern",
         "starts_at": local_time(now, 33, (21, 30))?, "on_sale_at": now.timestamp(),
@@ -138,7 +138,7 @@ fn jazz(now: &Zoned) -> anyhow::Result<SampleShow> {
     })
 }
 
-fn dance(now: &Zoned) -> anyhow::Result<SampleShow> {
+fn dance(now: &ZonedDateTime) -> anyhow::Result<SampleShow> {
     let event = json!({
         "name": "The Paper Moon", "artist": "Halcyon Dance Company", "venue": THEATRE,
         "starts_at": local_time(now, 40, (19, 30))?, "on_sale_at": now.timestamp(),
@@ -170,7 +170,7 @@ fn dance(now: &Zoned) -> anyhow::Result<SampleShow> {
     })
 }
 
-fn strings(now: &Zoned) -> anyhow::Result<SampleShow> {
+fn strings(now: &ZonedDateTime) -> anyhow::Result<SampleShow> {
     let event = json!({
         "name": "Seasons by Candlelight", "artist": "Camerata Aurelia", "venue": THEATRE,
         "starts_at": local_time(now, 37, (20, 0))?, "on_sale_at": local_time(now, 10, (10, 0))?,

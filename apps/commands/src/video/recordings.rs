@@ -128,7 +128,7 @@ pub(crate) fn hash_file(path: &Path) -> io::Result<(String, u64)> {
     let mut buffer = vec![0; 1 << 16];
     loop {
         match file.read(&mut buffer)? {
-            0 => return Ok((format!("{:x}", hash.finalize()), bytes)),
+            0 => return Ok((hex::encode(hash.finalize()), bytes)),
             count => {
                 hash.update(&buffer[..count]);
                 bytes += count as u64;

@@ -204,7 +204,7 @@ impl<'a> Key<'a> {
                 (!key.is_weak()).then_some(Self::Ed25519(key))
             }
             RS256 if info.algorithm.oid == RSA_OID => {
-                let key = pkcs1::RsaPublicKey::try_from(bytes).ok()?;
+                let key = pkcs1::RsaPublicKeyRef::try_from(bytes).ok()?;
                 let is_strong = MODULUS_BYTES.contains(&key.modulus.as_bytes().len());
                 is_strong.then_some(Self::Rsa(bytes))
             }

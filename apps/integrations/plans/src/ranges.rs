@@ -46,7 +46,7 @@ pub(crate) struct Range {
 pub(crate) fn numbered(name: &str) -> Option<(&str, i64)> {
     let digits = name.trim_start_matches(|character: char| !character.is_ascii_digit());
     let prefix = &name[..name.len() - digits.len()];
-    Some((prefix, digits.parse().ok()?)).filter(|_| name.len() <= LABEL_BYTES_MAX)
+    (name.len() <= LABEL_BYTES_MAX).then_some((prefix, digits.parse().ok()?))
 }
 
 /// The style and the two positions of a range from one name to another, if they are of one kind.

@@ -3,7 +3,7 @@
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 
 const DAYS: [&str; 10] = [
     "%Y-%m-%d", "%Y/%m/%d", "%d.%m.%Y", "%d/%m/%Y", "%m/%d/%Y", "%d-%b-%Y", "%d %b %Y", "%d %B %Y",
@@ -22,7 +22,7 @@ pub fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, String> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(at);
     }
-    if let Ok(zoned) = text.parse::<Zoned>() {
+    if let Ok(zoned) = text.parse::<ZonedDateTime>() {
         return Ok(zoned.timestamp());
     }
     let local = local(text)?;
@@ -31,7 +31,7 @@ pub fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, String> {
             "{text} has no time zone: give one with --time-zone, such as Europe/Berlin"
         ));
     };
-    let at = zone.to_ambiguous_zoned(local).unambiguous();
+    let at = zone.to_ambiguous_zoned_datetime(local).unambiguous();
     at.map(|zoned| zoned.timestamp()).map_err(|_| {
         format!("the clocks change at {text}: write it with its offset, such as {local}+01:00")
     })

@@ -18,7 +18,7 @@ use crate::workbook::{self, Sheet, VisibleRows};
 const HEADING_ROWS_MAX: usize = 30;
 /// The most hidden rows or sheets that a note names.
 const HIDDEN_NAMED_MAX: usize = 10;
-const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The code fence that chats put around a table.
 pub(crate) const FENCE: &str = "```";
 /// The first words of a line of totals.

@@ -78,7 +78,7 @@ fn line_at(bytes: &[u8], at: usize) -> u64 {
 
 /// Half of the bytes of western text in UTF-16 are zero, always the same half.
 fn utf16_without_mark(bytes: &[u8]) -> Option<&'static Encoding> {
-    let pairs = || bytes.chunks_exact(2).take(SAMPLED_PAIRS);
+    let pairs = || bytes.as_chunks::<2>().0.iter().take(SAMPLED_PAIRS);
     let half = pairs().count() / 2;
     let zeros = |place: usize| pairs().filter(|pair| pair[place] == 0).count();
     match (zeros(0), zeros(1)) {

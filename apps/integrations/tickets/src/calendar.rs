@@ -1,6 +1,6 @@
 //! The event as an iCalendar entry (RFC 5545), in the venue's time zone.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::Offset;
 
 use super::{Issuer, PrintedTicket, RenderError, TicketFormat};
@@ -45,7 +45,7 @@ fn offset(offset: Offset) -> String {
 }
 
 /// Defines the venue's UTC offset at the event's start, because a `TZID` needs its `VTIMEZONE`.
-fn describe_zone(out: &mut String, starts_at: &Zoned, name: &str) {
+fn describe_zone(out: &mut String, starts_at: &ZonedDateTime, name: &str) {
     let offset = offset(starts_at.offset());
     add(out, "BEGIN", "VTIMEZONE");
     add(out, "TZID", name);

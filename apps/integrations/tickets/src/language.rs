@@ -1,6 +1,6 @@
 //! The words on a ticket, and the way seats, dates and amounts are written, in each built-in language.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 /// A place in a hall, by the names that the seating plan gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,7 +151,7 @@ impl Language {
         }
     }
 
-    pub(crate) fn date(&self, at: &Zoned) -> String {
+    pub(crate) fn date(&self, at: &ZonedDateTime) -> String {
         let day = usize::from(at.weekday().to_monday_zero_offset().unsigned_abs());
         let zone = zone_name(at);
         format!("{}{} {zone}", self.weekdays[day], at.strftime(self.date))
@@ -164,7 +164,7 @@ impl Language {
 
 /// The abbreviation of a time's zone, such as `CET`, or `UTC-03` for a zone without one.
 #[must_use]
-pub fn zone_name(at: &Zoned) -> String {
+pub fn zone_name(at: &ZonedDateTime) -> String {
     let zone = at.strftime("%Z").to_string();
     match zone.starts_with(['+', '-']) {
         true => format!("UTC{zone}"),
@@ -201,7 +201,7 @@ mod tests {
     #[test]
     fn dates_and_amounts_follow_the_language() {
         let at = "2027-07-09T20:00:00-03:00[America/Sao_Paulo]";
-        let at: Zoned = at.parse().expect("a time");
+        let at: ZonedDateTime = at.parse().expect("a time");
         for (tag, date, money) in [
             ("en", "Friday, 9 July 2027, 20:00 UTC-03", "1,200.50 BRL"),
             (

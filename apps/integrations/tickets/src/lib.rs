@@ -28,7 +28,7 @@ mod text;
 use std::sync::OnceLock;
 
 use grid_config::{PassSettings, Reloading};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 use parking_lot::{Mutex, MutexGuard};
 use uuid::Uuid;
@@ -203,10 +203,10 @@ pub static FORMATS: [&dyn TicketFormat; 5] = [PICTURE, PAGE, CALENDAR, APPLE, GO
 
 impl PrintedEvent {
     /// The start, in the venue's time zone.
-    fn starts_at(&self, issuer: &Issuer) -> Zoned {
+    fn starts_at(&self, issuer: &Issuer) -> ZonedDateTime {
         let starts_ms = i64::try_from(self.starts_ms).unwrap_or(i64::MAX);
         let at = jiff::Timestamp::from_millisecond(starts_ms).unwrap_or(jiff::Timestamp::MAX);
-        at.to_zoned(self.zone.clone().unwrap_or_else(|| issuer.time_zone()))
+        at.to_zoned_datetime(self.zone.clone().unwrap_or_else(|| issuer.time_zone()))
     }
 }
 

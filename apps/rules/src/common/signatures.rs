@@ -67,8 +67,8 @@ impl SearchTerm {
 
     fn run(characters: &[char]) -> Self {
         let mut bytes = [0; 4 * RUN_CHARS_MAX];
-        for (place, character) in bytes.chunks_exact_mut(4).zip(characters) {
-            place.copy_from_slice(&u32::from(*character).to_le_bytes());
+        for (place, character) in bytes.as_chunks_mut().0.iter_mut().zip(characters) {
+            *place = u32::from(*character).to_le_bytes();
         }
         Self::Shared(xxh3_64(&bytes))
     }

@@ -298,6 +298,7 @@ async fn a_name_with_a_private_address_gets_webhooks_only_if_allowed() {
 }
 
 #[tokio::test]
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 async fn webhooks_use_tls_and_verify_the_receivers_name() {
     let made = rcgen::generate_simple_self_signed(["orders.example".to_owned()]).expect("made");
     let certificate = made.cert.der().clone();

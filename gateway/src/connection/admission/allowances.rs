@@ -24,7 +24,7 @@ struct Allowance {
     /// A new reason does not refill it, because some can be renewed freely.
     uses: TokenBucket,
     /// Each with its expiry.
-    reasons: Mutex<SmallVec<[(Uuid, Instant); 2]>>,
+    reasons: Mutex<SmallVec<(Uuid, Instant), 2>>,
 }
 
 #[derive(Debug)]

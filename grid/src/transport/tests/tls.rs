@@ -211,6 +211,7 @@ async fn a_plaintext_node_and_a_tls_node_both_report_the_mismatch() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 async fn a_client_without_a_certificate_receives_a_tls_alert() {
     let authority = Authority::new();
     let files = Files::of(&authority, 1);

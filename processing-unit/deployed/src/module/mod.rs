@@ -60,7 +60,7 @@ pub fn prepare(file: &[u8]) -> Result<(Release, Manifest), String> {
     }
     let release = Release {
         program,
-        digest: format!("{:x}", Sha256::digest(file)),
+        digest: hex::encode(Sha256::digest(file)),
         manifest: json,
         interface: manifest.interface(),
         webhooks: BTreeMap::new(),

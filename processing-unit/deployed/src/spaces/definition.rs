@@ -302,7 +302,7 @@ impl Definition {
         let manifest = Manifest::parse(&json)?;
         let release = Release {
             program: Arc::new(Program::new(Vec::new())),
-            digest: format!("{:x}", Sha256::digest(json.as_str())),
+            digest: hex::encode(Sha256::digest(json.as_str())),
             space: Some(Arc::new(Space::from_manifest(&json)?)),
             manifest: json,
             interface: manifest.interface(),

@@ -251,7 +251,7 @@ impl Heap {
 /// Each handle comes with the first 32 bits of its key, so a search reads only the record that it finds. Most slots have one run,
 /// which is inline to save a cache miss.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Directory(SmallVec<[Vec<(u32, Handle)>; 1]>);
+pub(super) struct Directory(SmallVec<Vec<(u32, Handle)>, 1>);
 
 fn prefix_of(id: Uuid) -> u32 {
     (id.as_u128() >> 96) as u32

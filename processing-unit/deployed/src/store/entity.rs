@@ -211,7 +211,8 @@ impl Entity {
             Self::Packed(bytes) => {
                 let all = parts(bytes).skip(2).map(CellRef);
                 (
-                    all.filter(|cell| range.contains(&cell.key())).collect(),
+                    all.filter(|cell| RangeBounds::<[u8]>::contains(&range, cell.key()))
+                        .collect(),
                     None,
                 )
             }

@@ -377,7 +377,7 @@ async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     click(&mut host, "#move button").await;
     host.until(&has_text("said", "No emails were sent")).await;
     // After a rescheduling, buyers get a full refund regardless of the return rules.
-    let year = (jiff::Zoned::now().year() + 4).to_string();
+    let year = (jiff::ZonedDateTime::now().year() + 4).to_string();
     host.eval(&format!(
         "document.getElementById('new-start').value = '{year}-05-06T19:30'"
     ))

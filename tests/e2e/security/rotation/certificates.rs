@@ -137,6 +137,7 @@ fn spawn(site: &Site, arguments: &[&str]) -> Process {
     Process(command.spawn().expect("the binary is built"))
 }
 
+#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 pub(super) async fn rotate_kubernetes_token(site: &Site) {
     let key = new_key();
     let provider = Arc::new(rustls::crypto::ring::default_provider());

@@ -80,7 +80,7 @@ impl Buyer {
         let held = Arc::new(AtomicU64::new(0));
         let count = Arc::clone(&held);
         let task = tokio::spawn(async move {
-            for number in first_person.. {
+            for number in first_person..u128::MAX {
                 while hold(&url, number).await != 201 {
                     tokio::time::sleep(BUYER_PAUSE).await;
                 }

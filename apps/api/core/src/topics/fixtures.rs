@@ -13,7 +13,7 @@ use gateway::topics::registry::Registry;
 use gateway::topics::subscribers::SubscriberKey;
 use grid_core::{ChangeBatch, Cursor, PartitionId, StateHash, Timestamp};
 use serde_json::Value;
-use smallvec::smallvec;
+use smallvec::SmallVec;
 use uuid::Uuid;
 
 use super::layout::tests::two_sections;
@@ -52,7 +52,7 @@ pub(super) fn held(seat: SeatIndex) -> Change {
         event_id: EventId(ID),
         hold_id: HoldId(ID),
         buyer: ANNA,
-        seats: smallvec![seat],
+        seats: SmallVec::from([seat]),
         expires_at: Timestamp::ZERO,
     })
 }
@@ -62,7 +62,7 @@ pub(super) fn expired(seat: SeatIndex) -> Change {
         event_id: EventId(ID),
         hold_id: HoldId(ID),
         buyer: ANNA,
-        seats: smallvec![seat],
+        seats: SmallVec::from([seat]),
         reason: ReleaseReason::Expired,
     })
 }

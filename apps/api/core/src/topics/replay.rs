@@ -183,7 +183,7 @@ mod tests {
     use app_rules::auctions::auction::{NotSoldReason, Outcome, WithdrawalPolicy};
     use app_rules::ticketing::box_office::{ReleaseReason, RowSeats};
     use app_rules::{AuctionId, BidId, EventId, HoldId, ItemId};
-    use smallvec::smallvec;
+    use smallvec::SmallVec;
     use uuid::Uuid;
 
     use super::*;
@@ -303,7 +303,7 @@ mod tests {
                 event_id,
                 hold_id: HoldId(Uuid::from_u128(6)),
                 buyer: ANNA,
-                seats: smallvec![seat],
+                seats: SmallVec::from([seat]),
                 expires_at: Timestamp::ZERO,
             })
         };
@@ -311,7 +311,7 @@ mod tests {
             event_id,
             hold_id: HoldId(Uuid::from_u128(6)),
             buyer: ANNA,
-            seats: smallvec![0],
+            seats: SmallVec::from([0]),
             reason: ReleaseReason::Expired,
         });
         let mut replay = EventReplay::new(Some(ANNA));

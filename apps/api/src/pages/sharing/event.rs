@@ -90,7 +90,11 @@ fn without_empty_fields(mut object: Value) -> Value {
 impl EventState {
     fn format_time(&self, at: Moment, format: &str) -> Option<String> {
         let at = jiff::Timestamp::from_millisecond(i64::try_from(at.0.as_millis()).ok()?).ok()?;
-        Some(at.to_zoned(self.zone.clone()).strftime(format).to_string())
+        Some(
+            at.to_zoned_datetime(self.zone.clone())
+                .strftime(format)
+                .to_string(),
+        )
     }
 
     /// Formats a time in the venue's time zone, with its UTC offset.

@@ -129,7 +129,12 @@ async fn a_token_does_not_choose_how_it_is_checked() {
     for id in [Some(RSA.id), None] {
         let mut header = Header::new(Algorithm::HS256);
         header.kid = id.map(str::to_owned);
-        let forged = encode(&header, &good, &EncodingKey::from_secret(&public)).expect("a token");
+        let forged = encode(
+            &header,
+            &good,
+            &EncodingKey::from_secret(&public).expect("not empty"),
+        )
+        .expect("a token");
         assert_rejected(&grid, &forged, "algorithm", "a shared secret").await;
     }
     for none in ["none", "None", "NONE"] {

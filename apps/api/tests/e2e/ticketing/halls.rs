@@ -389,7 +389,7 @@ async fn a_buyer_pays_only_the_price_that_they_were_shown() {
 async fn an_added_or_moved_date_keeps_the_local_time_of_its_end() {
     let grid = Grid::start().await;
     // Berlin's summer time lasts from the last Sunday of March to the last Sunday of October.
-    let year = jiff::Zoned::now().year() + 2;
+    let year = jiff::ZonedDateTime::now().year() + 2;
     let from_last_sunday = |month: i8, days: i64, time: &str| {
         let sunday = jiff::civil::date(year, month, 1)
             .nth_weekday_of_month(-1, jiff::civil::Weekday::Sunday)

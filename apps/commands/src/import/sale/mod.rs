@@ -142,7 +142,7 @@ impl SaleArgs {
             .map(|sale| &sale.head.terms.title)
             .or(self.sale.as_ref());
         let sets_schedule = sale.is_none_or(|sale| sale.is_draft() && file.has_times);
-        let schedule = Some(file.schedule).filter(|_| sets_schedule);
+        let schedule = sets_schedule.then_some(file.schedule);
         let mut given = self.terms.terms(
             (title.map_or("Sale", String::as_str), currency),
             schedule,

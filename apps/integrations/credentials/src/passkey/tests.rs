@@ -194,7 +194,7 @@ fn cose_key(algorithm: i32, spki: &[u8]) -> Option<Vec<u8>> {
             vec![(1, 1.into()), (-1, curve.into()), (-2, key.into())]
         }
         _ => {
-            let key = pkcs1::RsaPublicKey::try_from(key).ok()?;
+            let key = pkcs1::RsaPublicKeyRef::try_from(key).ok()?;
             let (n, e) = (key.modulus.as_bytes(), key.public_exponent.as_bytes());
             vec![(1, 3.into()), (-1, n.into()), (-2, e.into())]
         }

@@ -32,7 +32,7 @@ impl PushKey {
 
     /// The public key that pages subscribe with, in base64url.
     pub fn public(&self) -> String {
-        URL_SAFE_NO_PAD.encode(self.0.verifying_key().to_encoded_point(false))
+        URL_SAFE_NO_PAD.encode(self.0.verifying_key().to_sec1_point(false))
     }
 
     /// The `Authorization` header for all endpoints of this origin; `None` if the endpoint is not a URL. `contact` is how

@@ -1,7 +1,7 @@
 //! A push message that only its browser can read (RFC 8291), as one record of `aes128gcm` (RFC 8188).
 
 use elliptic_curve::ecdh::diffie_hellman;
-use elliptic_curve::sec1::ToEncodedPoint;
+use elliptic_curve::sec1::ToSec1Point;
 use p256::{PublicKey, SecretKey};
 use ring::aead::{AES_128_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::error::Unspecified;
@@ -107,7 +107,7 @@ fn derive<const N: usize>(
 }
 
 pub(crate) fn point(key: &PublicKey) -> Vec<u8> {
-    key.to_encoded_point(false).as_bytes().to_vec()
+    key.to_sec1_point(false).as_bytes().to_vec()
 }
 
 pub(crate) fn random<const N: usize>() -> Result<[u8; N], Unspecified> {

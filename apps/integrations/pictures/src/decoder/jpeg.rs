@@ -123,7 +123,7 @@ fn from_cmyk(mut inks: Vec<u8>, profile: Option<&[u8]>) -> Vec<u8> {
     converted.unwrap_or_else(|| {
         let light = |ink: u8| u16::from(255 - ink);
         let ideal =
-            |pixel: &[u8]| [0, 1, 2].map(|at| (light(pixel[at]) * light(pixel[3]) / 255) as u8);
-        inks.chunks_exact(4).flat_map(ideal).collect()
+            |pixel: &[u8; 4]| [0, 1, 2].map(|at| (light(pixel[at]) * light(pixel[3]) / 255) as u8);
+        inks.as_chunks().0.iter().flat_map(ideal).collect()
     })
 }

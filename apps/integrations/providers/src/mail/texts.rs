@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use app_rules::accounts::person::MailKind;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -219,14 +219,14 @@ fn language(path: &Path, text: &str) -> Result<Language, TextError> {
         let read = engine.template_from_str(template);
         read.map_err(|error| invalid(format!("{error}, in: {}", template.trim())))?;
     }
-    let sample = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
+    let sample = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let date = jiff::fmt::strtime::format(&language.date, &sample);
     date.map_err(|error| invalid(format!("date: {error}")))?;
     Ok(language)
 }
 
 /// Formats a time with its zone, because the reader's time zone is unknown.
-fn format_date(at: &Zoned, format: &str) -> Option<String> {
+fn format_date(at: &ZonedDateTime, format: &str) -> Option<String> {
     let text = jiff::fmt::strtime::format(format, at).ok()?;
     let names_zone = ["%Z", "%z", "%:z", "%Q", "%:Q"];
     if names_zone.iter().any(|name| format.contains(name)) {
@@ -238,7 +238,9 @@ fn format_date(at: &Zoned, format: &str) -> Option<String> {
 /// Formats all times among the template variables.
 fn format_dates(variables: &mut Value, format: &str) {
     let write = |value: &mut Value| {
-        let at = value.as_str().and_then(|text| text.parse::<Zoned>().ok());
+        let at = value
+            .as_str()
+            .and_then(|text| text.parse::<ZonedDateTime>().ok());
         let text = at.and_then(|at| format_date(&at, format));
         *value = text.map_or(Value::Null, Value::String);
     };

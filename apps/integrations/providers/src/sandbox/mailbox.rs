@@ -12,7 +12,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use mail_parser::{Message, MessageParser, MimeHeaders};
+use mail_parser::{Message, MessageParser};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -143,10 +143,8 @@ async fn file(
     let mail = mails.get(number).and_then(|bytes| parser.parse(bytes));
     let mail = mail.ok_or(StatusCode::NOT_FOUND)?;
     let part = mail.attachments().nth(index).ok_or(StatusCode::NOT_FOUND)?;
-    let bytes = part.contents().to_vec();
-    let is_pdf = part
-        .content_type()
-        .is_some_and(|kind| kind.c_subtype.as_deref() == Some("pdf"));
+    let bytes = part.decoded().into_owned();
+    let is_pdf = part.is_content_type("application", "pdf");
     // Other types are downloads, so that an attachment cannot run scripts.
     let kind = match is_pdf {
         true => "application/pdf",

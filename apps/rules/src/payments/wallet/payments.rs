@@ -212,7 +212,7 @@ impl WalletSpace {
         let stored = &mut self.person_mut(user).payments[index];
         let is_active = stored.is_active();
         stored.payment.stage = PaymentStage::Open;
-        stored.payment.url = Some(url).filter(|_| is_active);
+        stored.payment.url = is_active.then_some(url);
         if context.feature_level() >= LEVEL_PAYMENT_TRACKING {
             stored.reference = Some(reference.clone());
         }

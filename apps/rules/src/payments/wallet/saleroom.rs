@@ -66,7 +66,7 @@ impl WalletSpace {
                     let posting = (Movement::InvoicePaid, Available, Escrow);
                     self.book_for(context, message, posting, money, Some(note));
                 }
-                let money = Some(money).filter(|_| is_covered);
+                let money = is_covered.then_some(money);
                 answer(
                     context,
                     message,

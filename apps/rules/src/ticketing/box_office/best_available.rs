@@ -37,7 +37,7 @@ const LOW_BUDGET_SEATS_MIN: u32 = 200;
 const CANDIDATES_EACH_SIDE: u32 = 3;
 
 /// Seat indexes, ascending.
-pub(super) type Seats = SmallVec<[SeatIndex; 4]>;
+pub(super) type Seats = SmallVec<SeatIndex, 4>;
 
 #[derive(Clone, Debug)]
 pub(super) struct Party {

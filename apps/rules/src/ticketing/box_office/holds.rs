@@ -163,7 +163,7 @@ pub(super) fn find_seats(
     event: &Event,
     index: &EventIndex,
     labels: &[String],
-) -> Result<SmallVec<[SeatIndex; 4]>, Rejection> {
+) -> Result<SmallVec<SeatIndex, 4>, Rejection> {
     let mut seats = SmallVec::with_capacity(labels.len());
     let mut unknown = Vec::new();
     for label in labels {

@@ -56,7 +56,7 @@ pub(super) struct PartLayout {
 
 #[derive(Debug)]
 pub(super) struct SectionLayout {
-    pub(super) parts: SmallVec<[u32; 1]>,
+    pub(super) parts: SmallVec<u32, 1>,
     pub(super) rank: u32,
     pub(super) block: u32,
 }
@@ -64,7 +64,7 @@ pub(super) struct SectionLayout {
 /// Sections of equal rank.
 #[derive(Debug, Default)]
 pub(super) struct Block {
-    pub(super) parts: SmallVec<[u32; 1]>,
+    pub(super) parts: SmallVec<u32, 1>,
     /// Sorted by rank.
     pub(super) rows: Vec<u32>,
 }
@@ -226,7 +226,7 @@ impl Layout {
             for number in equal {
                 let section = &mut self.sections[number];
                 section.block = self.blocks.len() as u32;
-                block.parts.extend_from_slice(&section.parts);
+                block.parts.extend(&section.parts);
             }
             let rows = block
                 .parts

@@ -363,14 +363,14 @@ pub enum Change {
         event_id: EventId,
         hold_id: HoldId,
         buyer: UserId,
-        seats: SmallVec<[SeatIndex; 4]>,
+        seats: SmallVec<SeatIndex, 4>,
         expires_at: Timestamp,
     },
     SeatsReleased {
         event_id: EventId,
         hold_id: HoldId,
         buyer: UserId,
-        seats: SmallVec<[SeatIndex; 4]>,
+        seats: SmallVec<SeatIndex, 4>,
         reason: ReleaseReason,
     },
     SeatsSold {

@@ -167,7 +167,7 @@ pub struct HoldRow {
     pub hold_id: HoldId,
     pub buyer: UserId,
     /// Ascending.
-    pub seats: SmallVec<[SeatIndex; 4]>,
+    pub seats: SmallVec<SeatIndex, 4>,
     pub state: HoldState,
 }
 

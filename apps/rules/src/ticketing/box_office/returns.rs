@@ -158,14 +158,14 @@ impl BoxOfficeSpace {
         without: &[String],
     ) -> Result<HoldView, Rejection> {
         let mut expires_at = None::<Timestamp>;
-        let mut seats: SmallVec<[SeatIndex; 4]> = SmallVec::new();
+        let mut seats: SmallVec<SeatIndex, 4> = SmallVec::new();
         let mut numbers = Vec::with_capacity(holds.len());
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
         for hold_id in holds {
             let (number, hold) = find_open(event, index, *hold_id, buyer, context.now())?;
             expires_at =
                 Some(expires_at.map_or(hold.expires_at, |first| first.min(hold.expires_at)));
-            seats.extend_from_slice(&hold.seats);
+            seats.extend(&hold.seats);
             numbers.push(number);
         }
         seats.sort_unstable();
@@ -268,7 +268,7 @@ impl BoxOfficeSpace {
             return Vec::new();
         };
         let buyer = sale.buyer;
-        let mut ended: SmallVec<[SoldSeat; 4]> = SmallVec::new();
+        let mut ended: SmallVec<SoldSeat, 4> = SmallVec::new();
         sale.tickets.retain(|ticket| {
             let ends = ticket_ids.contains(&ticket.ticket_id);
             if ends {
@@ -326,7 +326,7 @@ impl BoxOfficeSpace {
             true => TRANSFERRED.to_owned(),
             false => valid.payment_reference.clone(),
         };
-        let seats = (SmallVec::from_slice(&[seat]), Pricing::Previous);
+        let seats = (SmallVec::from([seat]), Pricing::Previous);
         let (held, mut tickets) = self.sell(context, (event_id, to), seats, reference)?;
         if context.feature_level() >= LEVEL_ORDER_TERMS
             && original_buyer != to

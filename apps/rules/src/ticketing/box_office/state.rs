@@ -39,7 +39,7 @@ pub(super) struct Hold {
     pub(super) hold_id: HoldId,
     pub(super) buyer: UserId,
     pub(super) expires_at: Timestamp,
-    pub(super) seats: SmallVec<[SeatIndex; 4]>,
+    pub(super) seats: SmallVec<SeatIndex, 4>,
 }
 
 /// A confirmed hold.
@@ -48,7 +48,7 @@ pub(super) struct Sale {
     pub(super) hold_id: HoldId,
     pub(super) buyer: UserId,
     pub(super) payment_reference: Box<str>,
-    pub(super) tickets: SmallVec<[SoldTicket; 1]>,
+    pub(super) tickets: SmallVec<SoldTicket, 1>,
 }
 
 /// A ticket of a sale. For its price see [`Event::price`].

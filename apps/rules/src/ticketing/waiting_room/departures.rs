@@ -2,12 +2,8 @@
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct DepartedRanks {
-    /// `sums[i]` counts the departures among the `lowest_bit(i + 1)` ranks that end at rank `i`.
+    /// `sums[i]` counts the departures among the `(i + 1).isolate_lowest_one()` ranks that end at rank `i`.
     sums: Vec<u32>,
-}
-
-fn lowest_bit(number: usize) -> usize {
-    number & number.wrapping_neg()
 }
 
 impl DepartedRanks {
@@ -22,9 +18,9 @@ impl DepartedRanks {
         let number = self.sums.len() + 1;
         let mut sum = 0;
         let mut child = number - 1;
-        while child > number - lowest_bit(number) {
+        while child > number - number.isolate_lowest_one() {
             sum += self.sums[child - 1];
-            child -= lowest_bit(child);
+            child -= child.isolate_lowest_one();
         }
         self.sums.push(sum);
     }
@@ -34,7 +30,7 @@ impl DepartedRanks {
         let mut number = rank as usize + 1;
         while let Some(sum) = self.sums.get_mut(number - 1) {
             *sum += 1;
-            number += lowest_bit(number);
+            number += number.isolate_lowest_one();
         }
     }
 
@@ -43,7 +39,7 @@ impl DepartedRanks {
         let mut number = rank as usize + 1;
         while let Some(sum) = self.sums.get_mut(number - 1) {
             *sum -= 1;
-            number += lowest_bit(number);
+            number += number.isolate_lowest_one();
         }
     }
 
@@ -53,7 +49,7 @@ impl DepartedRanks {
         let mut sum = 0;
         while number > 0 {
             sum += self.sums[number - 1];
-            number -= lowest_bit(number);
+            number -= number.isolate_lowest_one();
         }
         sum
     }

@@ -12,7 +12,7 @@ use super::room::{HOST, MANAGER, Room, SALE, billing, cents};
 use crate::declared::test_grid::{TestGrid, money};
 
 fn short_hash(hasher: Sha256) -> String {
-    format!("{:x}", hasher.finalize())[..16].to_owned()
+    hex::encode(hasher.finalize())[..16].to_owned()
 }
 
 #[test]

@@ -70,7 +70,7 @@ fn sale_changes(sale: u128) -> Vec<Value> {
             };
             let now = json!({"lot": lot, "step": sale_events.len(), "state": state, "price": euros(sale_events.len()), "leader": leader,
                 "bids": 1, "ends_at": end});
-            let paddle = Some(paddle).filter(|_| event != "ended");
+            let paddle = (event != "ended").then_some(paddle);
             sale_events.push(
                 json!({"Step": {"sale_id": sale_id, "event": event, "paddle": paddle, "now": now}}),
             );

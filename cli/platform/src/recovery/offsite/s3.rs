@@ -392,7 +392,8 @@ impl Upload for S3Upload<'_> {
             let parts = store
                 .bucket
                 .complete_multipart_upload(None, key, &self.id, etags)
-                .body();
+                .body()
+                .map_err(|_| not_s3("a part's ETag cannot be written as XML"))?;
             // If the upload is gone, reading the object back shows whether it was completed.
             store.send_final(&Call::new(Method::Post, key, &[upload]).with_body(parts))?;
         }
