@@ -167,6 +167,7 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "deployed",
         "grid-core",
         "hashbrown",
+        "hex",
         "imbl",
         "processing-unit",
         "rmp-serde",

@@ -193,7 +193,7 @@ impl Socket {
         request
             .headers_mut()
             .insert("sec-websocket-protocol", protocol);
-        if let Ok(mut value) = HeaderValue::try_from(value) {
+        if let Ok(mut value) = HeaderValue::from_bytes(value.as_bytes()) {
             value.set_sensitive(true);
             request.headers_mut().insert(header, value);
         }

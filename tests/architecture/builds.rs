@@ -104,6 +104,9 @@ fn the_platform_uses_no_library_feature_that_only_the_applications_or_tests_enab
         ("rustls", "log", &[]),
         ("rustls", "logging", &[]),
         ("serde", "alloc", &[]),
+        // These are of version 1, which only our libraries use.
+        ("smallvec", "union", &[]),
+        ("smallvec", "write", &[]),
         ("tokio-rustls", "logging", &[]),
         ("tokio-util", "io", &["tokio_util::io"]),
     ];

@@ -467,7 +467,8 @@ impl Api {
                 .body(body.to_vec());
         }
         if let Some(key) = request.key {
-            http_request = http_request.header("idempotency-key", key);
+            // As text, a header must be ASCII.
+            http_request = http_request.header("idempotency-key", key.as_bytes());
         }
         let sent = http_request.send().await;
         let is_unsent = sent

@@ -42,7 +42,7 @@ fn parse(bytes: &[u8]) -> Result<HeaderMap, String> {
         let (name, value) = line.split_once(':').unwrap_or_default();
         let (Ok(name), Ok(mut value)) = (
             name.trim().parse::<HeaderName>(),
-            HeaderValue::from_str(value.trim()),
+            HeaderValue::from_bytes(value.trim().as_bytes()),
         ) else {
             return Err(format!("write line {number} as `Name: value`"));
         };

@@ -351,8 +351,7 @@ pub fn is_planted(bug: &str) -> bool {
 
 /// Randomness from the simulation's seed.
 pub(crate) mod random {
-    /// Simulated randomness cannot fail.
-    pub(crate) type Error = std::convert::Infallible;
+    use getrandom::Error;
 
     #[expect(clippy::unnecessary_wraps, reason = "the real implementation can fail")]
     pub(crate) fn fill(bytes: &mut [u8]) -> Result<(), Error> {

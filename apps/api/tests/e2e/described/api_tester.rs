@@ -124,7 +124,10 @@ impl<'a> ApiTester<'a> {
         if !test_request.key.is_empty() {
             request = request.header("idempotency-key", test_request.key);
         } else if let Some(call) = command {
-            request = request.header("idempotency-key", format!("ключ {}", call.name));
+            request = request.header(
+                "idempotency-key",
+                format!("ключ {}", call.name).into_bytes(),
+            );
         }
         if route.starts_with("/admin/") {
             request = request.bearer_auth(ADMIN_TOKEN);

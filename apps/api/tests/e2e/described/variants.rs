@@ -185,7 +185,7 @@ impl<'a> RequestVariants<'a> {
             .request(self.call.method.clone(), self.grid.url(&path));
         let request = request
             .headers(self.credentials.clone())
-            .header("idempotency-key", &self.key);
+            .header("idempotency-key", self.key.as_bytes());
         let request = request.query(&query).json(&merged(body.into(), in_body));
         let response = with_timeout("a response", request.send())
             .await

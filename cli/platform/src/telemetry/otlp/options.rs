@@ -279,7 +279,7 @@ fn pairs(text: &str) -> Option<Vec<(String, String)>> {
 
 fn header(name: &str, value: &str) -> Option<(HeaderName, HeaderValue)> {
     let name = HeaderName::try_from(name.trim()).ok()?;
-    Some((name, HeaderValue::try_from(value.trim()).ok()?))
+    Some((name, HeaderValue::from_bytes(value.trim().as_bytes()).ok()?))
 }
 
 /// Parses lines of `Name: value`. Errors do not quote the text, which holds secrets.

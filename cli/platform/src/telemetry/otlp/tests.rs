@@ -72,14 +72,14 @@ fn variables_choose_the_endpoint_or_turn_tracing_off() {
 fn lists_are_percent_decoded_and_the_service_name_wins() {
     let options = options(&[
         ENDPOINT,
-        "EXPORTER_OTLP_HEADERS=Authorization=Basic%20a+b==, x-team = a b,",
+        "EXPORTER_OTLP_HEADERS=Authorization=Basic%20a+b==, x-team = a %C3%BC,",
         "RESOURCE_ATTRIBUTES=service.name=other,region=a%2Cb",
         "SERVICE_NAME=shop",
     ])
     .unwrap();
     let headers = options.read_headers().unwrap();
     assert_eq!(headers["authorization"], "Basic a+b==");
-    assert_eq!(headers["x-team"], "a b");
+    assert_eq!(headers["x-team"].as_bytes(), "a ü".as_bytes());
     assert_eq!(options.resource["service.name"], "shop");
     assert_eq!(options.resource["region"], "a,b");
 }
