@@ -36,6 +36,7 @@ pub(super) const BUYERS: [Uuid; 7] = [
 const RESERVED: usize = 0;
 const REVIVED: usize = 1;
 const CORRECTED: usize = 2;
+const TIED: usize = 3;
 const HELD_AT_ITS_END: usize = 15;
 const HELD_THROUGHOUT: usize = 16;
 /// From releasing a held lot to its end.
@@ -175,6 +176,9 @@ impl Script<'_> {
         assert!(self.withdraws(DEDUCTOR, CORRECTED).await);
         self.place_bid(DEALER, CORRECTED, "maximum", 21_000).await;
         assert!(!self.withdraws(DEALER, CORRECTED).await);
+
+        self.place_bid(DEALER, TIED, "maximum", 10_000).await;
+        self.place_bid(TRANSFERRER, TIED, "maximum", 10_000).await;
 
         for (index, (buyer, cents, _)) in lots().into_iter().enumerate() {
             let kind = if index == RESERVED {
