@@ -1,5 +1,4 @@
 //! The output of `grid-sim`.
-#![expect(clippy::print_stdout, reason = "a command line's output")]
 
 use grid_sim::{Outcome, Plan, Summary};
 
