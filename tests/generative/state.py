@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Set
 from dataclasses import dataclass, field
 from decimal import Decimal
 from enum import Enum, auto
@@ -109,6 +110,8 @@ class Booking:
     amount: Decimal
     # The request, for a reversal.
     fields: Fields
+    # For a booking on an invoice.
+    lots: Set[int]
 
 
 @dataclass

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Set
 from decimal import Decimal
 from typing import Any
 
@@ -81,13 +82,14 @@ def note_lost_seats(run: Run, exchange: Exchange) -> None:
     exchange.scene["event"].details["has lost seats"] = True
 
 
-def book(run: Run, exchange: Exchange, subject: tuple[str, ...], amount: Decimal) -> None:
+def book(run: Run, exchange: Exchange, subject: tuple[str, ...], amount: Decimal, lots: Set[int] = frozenset()) -> None:
     """A reversal removes the mistaken booking from its cashier's book, whoever reverses it."""
     fields, cashier, bookings = exchange.fields, exchange.actor.user, run.books.bookings
     if not fields.get("is_reversal"):
-        bookings.append(Booking(subject, cashier, fields.get("method", ""), amount, fields))
+        bookings.append(Booking(subject, cashier, fields.get("method", ""), amount, fields, lots))
         return
     equal = [one for one in bookings if (one.subject, one.amount) == (subject, amount)]
+    equal = [one for one in equal if not lots or one.lots & lots]
     equal = [one for one in equal if one.method == fields.get("method")] or equal
     cashier = fields["reverses"]["by"] if "reverses" in fields else cashier
     equal = [one for one in equal if one.cashier == cashier] or equal
@@ -115,10 +117,10 @@ def book_refund(run: Run, exchange: Exchange) -> None:
 
 @after("record_payment")
 def book_payment(run: Run, exchange: Exchange) -> None:
-    fields = exchange.fields
-    # A correction gives the invoice another number.
-    subject = (fields["sale_id"], "paddle", str(exchange.scene["invoice"]["paddle"]))
-    book(run, exchange, subject, amount_of(fields["amount"]) * (-1 if fields.get("is_refund") else 1))
+    fields, invoice = exchange.fields, exchange.scene["invoice"]
+    # A correction gives the invoice another number, so its lots tell it from the paddle's other invoices.
+    subject, lots = (fields["sale_id"], "paddle", str(invoice["paddle"])), {line["lot"] for line in invoice["lines"]}
+    book(run, exchange, subject, amount_of(fields["amount"]) * (-1 if fields.get("is_refund") else 1), lots)
 
 
 @after("record_withdrawal")
