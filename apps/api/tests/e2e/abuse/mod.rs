@@ -1,4 +1,4 @@
-//! The list of abuse in `docs/operating/security.md`, by number. Clients use other loopback addresses, so that the harness's own
+//! The list of abuse in `README.md`, by number. Clients use other loopback addresses, so that the harness's own
 //! address is not limited with them.
 
 mod answers;

@@ -1,7 +1,9 @@
-//! The tests that `docs/operating/security.md` names match the tests that exist.
+//! The tests that `README.md` names match the tests that exist.
 
 use std::path::Path;
 
+/// The list of abuse, relative to the repository.
+const LIST: &str = "apps/api/tests/e2e/abuse/README.md";
 /// The folders with tests, relative to the repository.
 const FOLDERS: &[&str] = &[
     "apps/api/tests/e2e",
@@ -25,8 +27,7 @@ const ITEMS: usize = 48;
 #[test]
 fn every_row_of_the_table_names_tests_that_exist() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let document =
-        std::fs::read_to_string(root.join("docs/operating/security.md")).expect("the document");
+    let document = std::fs::read_to_string(root.join(LIST)).expect("the document");
     let is_numbered =
         |cells: &Vec<&str>| cells[0].starts_with(|first: char| first.is_ascii_digit());
     let rows: Vec<Vec<&str>> = document
