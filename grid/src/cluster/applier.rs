@@ -12,7 +12,7 @@ use grid_core::{PartitionId, PartitionState, Space};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::gossip::try_update;
+use super::gossip::fetch_update;
 use super::map::{ClusterMap, GroupEntry, META, NodeState};
 use super::meta::{learn_policy, read_map};
 use super::space::MapSpace;
@@ -306,7 +306,7 @@ async fn has_adopted(components: &Components, nodes: &BTreeSet<NodeId>) -> bool 
         let adopted = if *node == components.node {
             components.local_state.adopted_epoch.load(Ordering::Relaxed)
         } else {
-            try_update(components, *node)
+            fetch_update(components, *node)
                 .await
                 .map_or(0, |update| update.adopted_epoch)
         };

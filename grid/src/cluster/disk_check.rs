@@ -95,7 +95,7 @@ async fn fetch_verdict(components: &Components, peer: NodeId) -> Option<DiskVerd
             }
             // A peer that is still starting also rejects the request. A reply to gossip rules that out, so retry once after it.
             Err(TransportError::Rejected { .. }) => {
-                gossip::try_update(components, peer).await?;
+                gossip::fetch_update(components, peer).await?;
                 is_ready = true;
             }
             Err(_) => return None,

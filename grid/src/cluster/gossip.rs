@@ -91,7 +91,7 @@ async fn poll_peer(components: &Components, round: usize) {
         return;
     };
     let sent_at = boot_clock_now();
-    let Some(update) = try_update(components, *peer).await else {
+    let Some(update) = fetch_update(components, *peer).await else {
         return;
     };
     let answered_at = boot_clock_now();
@@ -145,7 +145,7 @@ fn log_times(components: &Components) -> LogTimes {
 }
 
 /// Polls one peer. `None` if the request fails.
-pub(super) async fn try_update(components: &Components, peer: NodeId) -> Option<GossipUpdate> {
+pub(super) async fn fetch_update(components: &Components, peer: NodeId) -> Option<GossipUpdate> {
     let epoch = components.current_map().map_or(0, |map| map.epoch);
     components
         .call(peer, SERVICE_GOSSIP, &epoch, ANSWER_WAIT)
