@@ -37,6 +37,7 @@ mod gossip;
 pub(crate) mod grid_view;
 pub(crate) mod inquiries;
 mod keys;
+mod local_safeguards;
 pub(crate) mod local_state;
 pub(crate) mod map;
 mod messages;

@@ -6,7 +6,6 @@
 use std::path::Path;
 
 // Used to box exported futures, so that other crates do not compile them again.
-use async_recursion::async_recursion;
 use grid_core::{
     CodecError, CommandRecord, Entry, IdempotencyKey, PartitionState, Timestamp, codec,
 };
@@ -18,7 +17,6 @@ use super::map::META;
 use super::operators::list::Operators;
 use super::revocations::Revocations;
 use super::space::{MapCommand, MapSpace};
-use crate::client::NodeClient;
 use crate::node_id::NodeId;
 use crate::recovery::backup::{BackupError, Planting, plant_state};
 
@@ -95,31 +93,6 @@ impl Safeguards {
             voters,
         };
         plant_state(&state, node_dir, planting).map(drop)
-    }
-}
-
-impl NodeClient {
-    /// The safeguards as far as this node knows them. Without a replica of the meta group, it knows only the revocations.
-    #[must_use]
-    pub fn safeguards(&self) -> Safeguards {
-        let read = |state: &PartitionState<MapSpace>| state.space().safeguards();
-        let meta = self.components.replicas.meta();
-        meta.and_then(|meta| meta.replica.read_as(read))
-            .unwrap_or_else(|| Safeguards {
-                revocations: Revocations::clone(&self.components.revocations.borrow()),
-                ..Safeguards::default()
-            })
-    }
-
-    /// A text that changes with [`Self::safeguards`]; `None` unless this node leads the meta group. If there is one, the safeguards
-    /// include every change that was acknowledged before the call.
-    #[async_recursion]
-    pub async fn safeguards_version(&self) -> Option<String> {
-        let meta = self.components.replicas.meta();
-        let meta = meta.filter(|meta| meta.leadership.borrow().is_local)?;
-        meta.group.await_linearizable().await.ok()?;
-        meta.replica
-            .read_as(|state: &PartitionState<MapSpace>| state.space().safeguards_version())
     }
 }
 
