@@ -189,17 +189,15 @@ mod tests {
     }
 
     #[tokio::test]
-    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     async fn an_https_client_trusts_only_its_authority_and_refuses_plain_http() {
         let issue = || rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
         let (own, foreign) = (issue(), issue());
         let key = PrivateKeyDer::Pkcs8(own.signing_key.serialize_der().into());
-        let config =
-            ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
-                .with_safe_default_protocol_versions()
-                .unwrap()
-                .with_no_client_auth()
-                .with_single_cert(vec![own.cert.der().clone()], key);
+        let config = ServerConfig::builder_with_provider(tls::provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_no_client_auth()
+            .with_single_cert(vec![own.cert.der().clone()], key);
         let url = serve(FOUR_BYTES, Some(Arc::new(config.unwrap()).into())).await;
         let trusting = |pem: &str| {
             let file = tempfile::NamedTempFile::new().unwrap();

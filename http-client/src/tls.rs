@@ -3,8 +3,10 @@
 use std::error::Error;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 use rustls::client::WantsClientCert;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, ConfigBuilder, RootCertStore};
@@ -65,10 +67,15 @@ pub(crate) fn authorities_in(file: &Path) -> io::Result<Authorities> {
     read().map_err(|error| io::Error::other(format!("{} cannot be used: {error}", file.display())))
 }
 
-/// Starts a TLS configuration that trusts only `roots`.
+/// The cryptography of a TLS configuration. No default is compiled in, so rustls would panic without one.
 #[expect(deprecated, reason = "see rustls in Cargo.toml")]
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
+/// Starts a TLS configuration that trusts only `roots`.
 pub fn trusting(roots: RootCertStore) -> ConfigBuilder<ClientConfig, WantsClientCert> {
-    ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
+    ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .expect("ring supports the default TLS versions")
         .with_root_certificates(roots)

@@ -37,14 +37,13 @@ struct Verifier {
 }
 
 impl Verifier {
-    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     fn new(ca_file: Option<&Path>, server_name: Option<ServerName<'static>>) -> io::Result<Self> {
         let (roots, trusted) = match ca_file {
             Some(file) => tls::authorities_in(file)?,
             None => tls::system_authorities()?,
         };
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let standard = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider);
+        let standard =
+            WebPkiServerVerifier::builder_with_provider(Arc::new(roots), tls::provider());
         Ok(Self {
             standard: standard.build().map_err(io::Error::other)?,
             trusted,

@@ -99,7 +99,6 @@ async fn forward(
 }
 
 /// Creates a CA. Returns the path of its certificate, and a TLS acceptor with a server certificate that it signed.
-#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 pub(super) fn create_test_ca(folder: &Path) -> (PathBuf, TlsAcceptor) {
     let key = KeyPair::generate().expect("a key");
     let mut authority = CertificateParams::new(Vec::new()).expect("no names");
@@ -112,8 +111,7 @@ pub(super) fn create_test_ca(folder: &Path) -> (PathBuf, TlsAcceptor) {
     let server = CertificateParams::new(vec![HOST.to_owned()]).expect("a name");
     let certificate = server.signed_by(&key, &issuer).expect("signed");
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ServerConfig::builder_with_provider(provider)
+    let config = ServerConfig::builder_with_provider(http_client::tls::provider())
         .with_safe_default_protocol_versions()
         .expect("known versions")
         .with_no_client_auth()

@@ -148,7 +148,6 @@ mod tests {
     }
 
     /// Returns the `CONNECT` that a TLS-first broker receives. NATS 2.9 lacks that mode, so the test plays the broker.
-    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     async fn login_with(credentials: &str) -> Value {
         let folder = tempfile::tempdir().unwrap();
         let file = |name: &str, text: &str| {
@@ -157,12 +156,11 @@ mod tests {
         };
         let issued = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
         let key = PrivateKeyDer::Pkcs8(issued.signing_key.serialize_der().into());
-        let config =
-            ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
-                .with_safe_default_protocol_versions()
-                .unwrap()
-                .with_no_client_auth()
-                .with_single_cert(vec![issued.cert.der().clone()], key);
+        let config = ServerConfig::builder_with_provider(http_client::tls::provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_no_client_auth()
+            .with_single_cert(vec![issued.cert.der().clone()], key);
         let acceptor = TlsAcceptor::from(Arc::new(config.unwrap()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let settings = ExportSettings {

@@ -189,7 +189,6 @@ fn read(certificate_file: &PathBuf, key_file: &PathBuf) -> Result<PemFiles, TlsE
     })
 }
 
-#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 fn acceptor(
     texts: &PemFiles,
     certificate_file: &PathBuf,
@@ -209,8 +208,7 @@ fn acceptor(
         key_file: key_file.clone(),
         source,
     };
-    let provider = Arc::new(ring::default_provider());
-    let mut config = rustls::ServerConfig::builder_with_provider(provider)
+    let mut config = rustls::ServerConfig::builder_with_provider(http_client::tls::provider())
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
         .map_err(TlsError::Unavailable)?
         .with_no_client_auth()
@@ -245,15 +243,13 @@ mod tests {
         TlsTerminator::new(directory.join("crt"), directory.join("key"))
     }
 
-    #[expect(deprecated, reason = "see rustls in Cargo.toml")]
     fn connector(
         trusted: &CertificateDer<'static>,
         version: &'static rustls::SupportedProtocolVersion,
     ) -> TlsConnector {
         let mut roots = rustls::RootCertStore::empty();
         roots.add(trusted.clone()).expect("a certificate");
-        let provider = Arc::new(ring::default_provider());
-        let config = rustls::ClientConfig::builder_with_provider(provider)
+        let config = rustls::ClientConfig::builder_with_provider(http_client::tls::provider())
             .with_protocol_versions(&[version])
             .expect("known")
             .with_root_certificates(roots)

@@ -248,7 +248,7 @@ impl Files {
 }
 
 #[expect(deprecated, reason = "see rustls in Cargo.toml")]
-fn provider() -> Arc<CryptoProvider> {
+pub(super) fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 

@@ -298,13 +298,11 @@ async fn a_name_with_a_private_address_gets_webhooks_only_if_allowed() {
 }
 
 #[tokio::test]
-#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 async fn webhooks_use_tls_and_verify_the_receivers_name() {
     let made = rcgen::generate_simple_self_signed(["orders.example".to_owned()]).expect("made");
     let certificate = made.cert.der().clone();
     let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
-    let provider = rustls::crypto::ring::default_provider();
-    let config = ServerConfig::builder_with_provider(provider.into())
+    let config = ServerConfig::builder_with_provider(tls::provider())
         .with_safe_default_protocol_versions()
         .expect("safe")
         .with_no_client_auth()

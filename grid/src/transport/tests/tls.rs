@@ -11,7 +11,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
 use tokio_rustls::TlsConnector;
 
-use super::security::any_node;
+use super::security::{any_node, provider};
 use super::*;
 
 /// A private CA.
@@ -211,7 +211,6 @@ async fn a_plaintext_node_and_a_tls_node_both_report_the_mismatch() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 async fn a_client_without_a_certificate_receives_a_tls_alert() {
     let authority = Authority::new();
     let files = Files::of(&authority, 1);
@@ -221,8 +220,7 @@ async fn a_client_without_a_certificate_receives_a_tls_alert() {
     let mut roots = RootCertStore::empty();
     let ca = CertificateDer::from_pem_file(files.path("ca.crt")).expect("a certificate");
     roots.add(ca).expect("a CA");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider)
+    let config = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("supported")
         .with_root_certificates(roots)

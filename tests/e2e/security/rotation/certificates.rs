@@ -1,7 +1,6 @@
 //! Rotates the secrets that need TLS or a certificate.
 
 use std::process::Stdio;
-use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -137,11 +136,9 @@ fn spawn(site: &Site, arguments: &[&str]) -> Process {
     Process(command.spawn().expect("the binary is built"))
 }
 
-#[expect(deprecated, reason = "see rustls in Cargo.toml")]
 pub(super) async fn rotate_kubernetes_token(site: &Site) {
     let key = new_key();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let tls = rustls::ServerConfig::builder_with_provider(provider)
+    let tls = rustls::ServerConfig::builder_with_provider(http_client::tls::provider())
         .with_safe_default_protocol_versions()
         .expect("supported")
         .with_no_client_auth()
