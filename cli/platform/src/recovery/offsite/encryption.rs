@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use age::secrecy::ExposeSecret;
-use age::x25519::{Identity, Recipient};
+use age::x25519::Identity;
 use cli_shared::failure::Failure;
 use cli_shared::private_file;
 
@@ -11,9 +11,18 @@ use crate::recovery::restore_keys::write_synced;
 
 const SECRET_PREFIX: &str = "AGE-SECRET-KEY-";
 
+/// A public key.
+#[expect(deprecated, reason = "released settings list X25519 keys")]
+pub(super) type Recipient = age::x25519::Recipient;
+
+#[expect(deprecated, reason = "Debian's `age` opens no post-quantum key")]
+pub(super) fn new_identity() -> Identity {
+    Identity::generate()
+}
+
 /// Writes a secret key to a new file, and returns its public key.
 pub(crate) fn generate(path: &Path) -> Result<String, Failure> {
-    let identity = Identity::generate();
+    let identity = new_identity();
     let (public, secret) = (identity.to_public(), identity.to_string());
     let text = format!("# public key: {public}\n{}\n", secret.expose_secret());
     write_synced(path, text.as_bytes())

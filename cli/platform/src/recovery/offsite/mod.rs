@@ -13,11 +13,6 @@
 //! * An object that cannot be read or deleted affects only its own backup.
 //! * Nodes have no key that decrypts a backup.
 
-#![expect(
-    deprecated,
-    reason = "released keys and settings are age's X25519 ones"
-)]
-
 pub(crate) mod catalogue;
 mod credentials;
 mod directory;

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use age::x25519::Recipient;
 use anyhow::Context as _;
 use cli_shared::failure::Failure;
 use grid::NodeClient;
@@ -23,9 +22,10 @@ use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use super::catalogue::{self, StoredBackup};
+use super::encryption::{self, Recipient};
+use super::retention;
 use super::store::{self, Store};
 use super::upload::{Draft, Source, cluster_status};
-use super::{encryption, retention};
 use crate::status::backups::{ATTACHED_BACKUP, BackupStatus, NewestBackup};
 
 static JOB: JobSpec = JobSpec::new(

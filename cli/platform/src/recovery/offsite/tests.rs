@@ -35,7 +35,7 @@ impl Fixture {
         Self {
             folder,
             store,
-            key: Identity::generate(),
+            key: encryption::new_identity(),
         }
     }
 
@@ -216,7 +216,7 @@ fn a_wrong_key_and_each_kind_of_damage_are_named() {
     let path = fixture.add(GRID, "2024-01-01T01", "a");
     let mut bytes = fs::read(&path).unwrap();
     assert_eq!(age::decrypt(key, &bytes).unwrap(), STATE);
-    fixture.assert_refused(&Identity::generate(), 4, &key.to_public().to_string());
+    fixture.assert_refused(&encryption::new_identity(), 4, &key.to_public().to_string());
     *bytes.last_mut().unwrap() ^= 1;
     fs::write(&path, &bytes).unwrap();
     fixture.assert_refused(key, 4, "p0.snap.age is damaged");

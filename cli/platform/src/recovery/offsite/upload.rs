@@ -5,7 +5,6 @@ use std::io::{self, Cursor, Read, Write};
 use std::time::{Duration, Instant};
 
 use age::Encryptor;
-use age::x25519::Recipient;
 use anyhow::Context as _;
 use grid::backup::scan_snapshot_from;
 use grid::jobs::Job;
@@ -16,6 +15,7 @@ use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
 use super::catalogue::{CONTENTS, Contents, ENCRYPTED, StoredBackup};
+use super::encryption::Recipient;
 use super::store::{ObjectWriter, Store};
 use crate::recovery::backup_download::{MOMENT_AHEAD_MS, file_name};
 use crate::recovery::manifest::{BackupFile, MANIFEST, Manifest};
