@@ -57,7 +57,11 @@ pub(super) fn failure_of(rejection: Rejection, roles: Roles) -> Failure {
     let failure = match rejection.code {
         Code::UnknownSpace => missing("space", message),
         Code::NotFound => missing("entry", message),
-        Code::Forbidden => denied(message, roles),
+        // A partition's wording is replicated, so it cannot change there. No token carries the role of an owner.
+        Code::Forbidden => denied(
+            message.replace("the role Owner or ", "the entry's owner or the role "),
+            roles,
+        ),
         Code::BadRequest => Failure::bad_request(message),
         Code::NoIndex => Failure::refused(INDEX_NEEDED, message),
         Code::VersionConflict => {

@@ -49,20 +49,23 @@ impl Json {
         Self::scan(bytes, bytes_max, true)
     }
 
-    fn scan(bytes: &[u8], bytes_max: usize, marks_floats: bool) -> Result<Self, String> {
-        let too_long = || format!("is longer than {bytes_max} bytes");
+    fn scan(bytes: &[u8], bytes_max: usize, is_entry: bool) -> Result<Self, String> {
+        let too_long = |remark| format!("is longer than {bytes_max} bytes{remark}");
         if bytes.len() > bytes_max {
-            return Err(too_long());
+            return Err(too_long(""));
         }
         let mut scanner = Scanner {
             rest: str::from_utf8(bytes).map_err(|_| "is not UTF-8")?,
             out: String::with_capacity(bytes.len()),
             bytes_max,
-            marks_floats,
+            is_entry,
         };
         let scanned = scanner.value(0);
         if scanner.out.len() > bytes_max {
-            return Err(too_long());
+            return Err(too_long(match is_entry {
+                true => " once its numbers are written without exponents",
+                false => "",
+            }));
         }
         scanned?;
         match scanner.peek() {
@@ -173,7 +176,8 @@ struct Scanner<'a> {
     rest: &'a str,
     out: String,
     bytes_max: usize,
-    marks_floats: bool,
+    /// The value of an entry is checked before it enters the log, so its errors are not replicated, and may say more.
+    is_entry: bool,
 }
 
 impl<'a> Scanner<'a> {
@@ -288,7 +292,11 @@ impl<'a> Scanner<'a> {
             };
             *shift = self.digits()?.parse().unwrap_or(u32::MAX);
         }
-        if left.max(right) > EXPONENT_MAX || whole.len() + fraction.len() > NUMBER_DIGITS_MAX {
+        let is_too_long = whole.len() + fraction.len() > NUMBER_DIGITS_MAX;
+        if is_too_long && self.is_entry {
+            return Err("has a number of more than 800 digits: send it as a string");
+        }
+        if is_too_long || left.max(right) > EXPONENT_MAX {
             return Err("has a number beyond the range of double precision");
         }
         if is_negative && whole.bytes().chain(fraction.bytes()).any(|d| d != b'0') {
@@ -304,7 +312,7 @@ impl<'a> Scanner<'a> {
         let (whole, fraction) = digits.split_at(whole.len() + right);
         let zeros = whole.bytes().take_while(|digit| *digit == b'0').count();
         self.push_decimal(&whole[zeros.min(whole.len() - 1)..], fraction);
-        if self.marks_floats && fraction.is_empty() && whole.len() - zeros > EXACT_DIGITS_MAX {
+        if self.is_entry && fraction.is_empty() && whole.len() - zeros > EXACT_DIGITS_MAX {
             self.out.push_str(".0");
         }
         Ok(())

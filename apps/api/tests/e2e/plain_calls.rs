@@ -89,6 +89,8 @@ async fn each_call_of_a_batch_has_its_own_result_rights_and_idempotency_key() {
     ];
     let answers = batch(&mut socket, &mixed).await;
     assert_eq!(codes(&answers), ["ok", "forbidden", "ok", "forbidden"]);
+    let message = answers[1]["message"].as_str().expect("a message");
+    assert!(message.contains("needs the entry's owner or the role admin"));
     drop(socket);
     grid.stop().await;
 }

@@ -310,7 +310,7 @@ impl Decoder {
 
     fn json(&mut self, bytes: &[u8], depth: usize) -> Scanned {
         let mut scanner = Scanner {
-            marks_floats: false,
+            is_entry: false,
             rest: utf8(bytes)?,
             out: std::mem::take(&mut self.out),
             bytes_max: self.bytes_max,

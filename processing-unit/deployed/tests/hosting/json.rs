@@ -50,6 +50,17 @@ fn values_that_sql_would_change_or_refuse_are_errors() {
     }
 }
 
+#[test]
+fn the_error_of_an_entry_names_the_cause_of_its_size() {
+    for (text, cause) in [
+        ("[1e400,1e400,1e400]", "without exponents"),
+        (&"1".repeat(801), "more than 800 digits"),
+    ] {
+        let error = Json::parse_value(text.as_bytes(), 1_000).unwrap_err();
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
 proptest! {
     #[test]
     fn the_scanner_agrees_with_serde_json(text in r#"([\[\]{},:" \\.e0-9-]|"[a-cé]"|true|null){0,9}"#) {
