@@ -31,16 +31,21 @@ fn features(selection: &str) -> BTreeMap<String, BTreeSet<String>> {
     text.lines().filter_map(parse).collect()
 }
 
-/// The features, as `(package, feature)`, that a build of all tests adds to the libraries of this build of the binary.
+/// The features, as `(package, feature)`, that a build of all tests adds to the libraries of this build of the binary. A library
+/// that the workspace declares counts under its name, and another version of it as `NAME vVERSION`.
 fn added_by_the_workspace(binary_features: &str) -> Vec<(String, String)> {
     let all = features("--workspace --edges=no-build,no-proc-macro");
     let binary = features(&format!(
         "--edges=normal,no-proc-macro --no-default-features --features={binary_features}"
     ));
     assert!(binary.len() > 100, "{binary:?}");
+    let declared = features("--workspace --depth=1");
     let mut added = Vec::new();
     for (package, features) in &binary {
-        let (name, _) = package.split_once(' ').expect("a version follows");
+        let name = match package.split_once(' ') {
+            Some((name, _)) if declared.contains_key(package) => name,
+            _ => package,
+        };
         let more = all[package].difference(features);
         added.extend(more.map(|feature| (name.to_owned(), feature.clone())));
     }
@@ -104,9 +109,6 @@ fn the_platform_uses_no_library_feature_that_only_the_applications_or_tests_enab
         ("rustls", "log", &[]),
         ("rustls", "logging", &[]),
         ("serde", "alloc", &[]),
-        // These are of version 1, which only our libraries use.
-        ("smallvec", "union", &[]),
-        ("smallvec", "write", &[]),
         ("tokio-rustls", "logging", &[]),
         ("tokio-util", "io", &["tokio_util::io"]),
     ];
