@@ -5,6 +5,7 @@
 . ./scripts/database.sh
 . ./scripts/media-server.sh
 
+node_version=26
 bun_version=1.5.0
 websockets_version=17.4
 fastjsonschema_version=2.23.0
@@ -33,6 +34,17 @@ want_promtool() {
     want_unpacked promtool prometheus target/lint/prometheus
 }
 
+have_node() {
+    have npm && node -e "process.exit(parseInt(process.versions.node) < $node_version ? 1 : 0)" 2>/dev/null
+}
+
+# Debian's Node.js is too old.
+want_node() {
+    [[ ":$PATH:" != *":$PWD/target/node/bin:"* ]] && ! have_node || return 0
+    PATH="$PWD/target/node/bin:$PATH"
+    have_node || want_from_conda "Node.js $node_version" "Install it from https://nodejs.org" node "nodejs=$node_version"
+}
+
 # install_npm_packages SOURCE FOLDER: installs the lock file of SOURCE into FOLDER.
 install_npm_packages() {
     [[ "$1" == "$2" ]] || { mkdir -p "$2" && cp "$1"/package*.json "$2"; } || return
@@ -42,7 +54,7 @@ install_npm_packages() {
 
 # want_npm_packages NAME SOURCE FOLDER
 want_npm_packages() {
-    have npm || want_package npm
+    want_node
     cmp -s "$2/package-lock.json" "$3/node_modules/.installed" || want "$1, from npm into $3" install_npm_packages "$2" "$3"
 }
 
@@ -133,9 +145,10 @@ install_drill_tools() {
 # For plain ./test.
 want_main_test_tools() {
     local tool
-    for tool in cc:build-essential make:make node:nodejs openssl:openssl python3:python3; do
+    for tool in cc:build-essential make:make openssl:openssl python3:python3; do
         have "${tool%:*}" || want_package "${tool#*:}"
     done
+    want_node
     [[ -n "${TEST_CHROMIUM:-}" ]] || have chromium || want_package chromium
     have_postgres || want_package postgresql
     want_unpacked nginx nginx target/nginx
