@@ -16,6 +16,7 @@ pub mod feature_level;
 pub mod ids;
 pub mod jobs;
 mod kind;
+pub mod merkle;
 pub mod messages;
 pub mod moment;
 pub mod money;

@@ -1,45 +1,8 @@
-//! A Merkle tree over changes, as in RFC 6962: computes the root incrementally, and builds and verifies inclusion paths.
+//! Builds and verifies inclusion paths in a Merkle tree over changes, as in RFC 6962.
 
-use super::hash::{Hash, sha256};
+use processing_unit::merkle::node;
 
-/// Domain separation prefix for the hash of an interior node.
-const NODE: &[u8] = &[1];
-
-fn node(left: &Hash, right: &Hash) -> Hash {
-    sha256(&[NODE, left, right])
-}
-
-/// An append-only Merkle tree that stores only the hash of each complete subtree, at most 64 in total.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Frontier {
-    /// Leaf count and hash of each subtree, from left to right.
-    subtrees: Vec<(u64, Hash)>,
-    leaves: u64,
-}
-
-impl Frontier {
-    pub(crate) fn leaves(&self) -> u64 {
-        self.leaves
-    }
-
-    pub(crate) fn push(&mut self, leaf: Hash) {
-        let mut grown = (1, leaf);
-        while let Some((leaves, left)) = self.subtrees.pop_if(|(leaves, _)| *leaves == grown.0) {
-            grown = (leaves * 2, node(&left, &grown.1));
-        }
-        self.subtrees.push(grown);
-        self.leaves += 1;
-    }
-
-    /// The root of an empty tree is the hash of the empty string.
-    pub(crate) fn root(&self) -> Hash {
-        let mut subtrees = self.subtrees.iter().rev().map(|(_, hash)| *hash);
-        let Some(last) = subtrees.next() else {
-            return sha256(&[]);
-        };
-        subtrees.fold(last, |right, left| node(&left, &right))
-    }
-}
+use super::hash::Hash;
 
 /// A Merkle tree with all its nodes, so that many paths cost no more hashing than one.
 #[derive(Debug)]
@@ -98,9 +61,10 @@ pub(crate) fn root_of_path(leaf: Hash, index: u64, leaves: u64, path: &[Hash]) -
 
 #[cfg(test)]
 mod tests {
+    use processing_unit::merkle::Frontier;
     use proptest::prelude::*;
 
-    use super::super::hash::from_hex;
+    use super::super::hash::{from_hex, sha256};
     use super::*;
 
     /// Computes the root by the recursive definition in RFC 6962.

@@ -6,12 +6,12 @@
 //!
 //! A *block* holds the hashes (*leaves*) of one transaction's changes. The *head* is the end of the blocks' hash chain.
 
+use processing_unit::merkle::Frontier;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::block::Head;
 use super::key::AuditKey;
-use super::merkle::Frontier;
 use super::statement::{SignedRoot, Statement};
 use super::tables::{StoredBlock, blocks_after, insert_root, newest_root};
 

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::ops::RangeBounds;
 
+use processing_unit::merkle::Frontier;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -14,7 +15,6 @@ use super::{RestoreBoundary, VerifyOptions};
 use crate::audit::block::Head;
 use crate::audit::hash::Hash;
 use crate::audit::key::AuditPublicKey;
-use crate::audit::merkle::Frontier;
 use crate::audit::statement::{SignedRoot, Statement};
 use crate::audit::tables::{StoredRoot, roots_after};
 
