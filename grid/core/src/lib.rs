@@ -35,6 +35,8 @@ mod packed_times;
 pub mod partition;
 #[cfg(feature = "planted-bugs")]
 pub mod planted;
+#[doc(hidden)]
+pub mod planted_bug;
 #[cfg(any(debug_assertions, feature = "planted-bugs"))]
 pub mod planted_panic;
 pub mod position;
