@@ -39,6 +39,8 @@ pub const LEVEL_PERSONS: u16 = 37;
 pub const LEVEL_QUEUES: u16 = 38;
 /// The state hash covers the digests of spaces' values. Followers answer reads, and the log reuses segments without zeroing.
 pub const LEVEL_VALUE_DIGESTS: u16 = 39;
+/// Changes only the applications.
+pub const LEVEL_RECEIPTS: u16 = 40;
 
 /// The newest level of a grid without applications. Released grids of that kind are at level 30.
-pub const LEVEL_NEWEST: u16 = LEVEL_VALUE_DIGESTS;
+pub const LEVEL_NEWEST: u16 = LEVEL_RECEIPTS;

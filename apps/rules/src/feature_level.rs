@@ -62,8 +62,10 @@ pub const LEVEL_FAIR_ON_SALE: u16 = LEVEL_REPEATED_RESTORES;
 /// A bidder is one person under all their IDs, an erasure stops new obligations, reversals name their booking, tax can be refunded,
 /// events can be deleted or limit the time to pay, and rejected refunds are retried.
 pub const LEVEL_PERSONS: u16 = platform::LEVEL_PERSONS;
+/// A new sale gives each bid a receipt, and seals each result.
+pub const LEVEL_RECEIPTS: u16 = platform::LEVEL_RECEIPTS;
 
-const LEVEL_NEWEST_OWN: u16 = LEVEL_PERSONS;
+const LEVEL_NEWEST_OWN: u16 = LEVEL_RECEIPTS;
 
 /// The newest level that this build knows.
 pub const LEVEL_NEWEST: u16 = if LEVEL_NEWEST_OWN > platform::LEVEL_NEWEST {

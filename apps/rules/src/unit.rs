@@ -101,7 +101,9 @@ impl Unit {
         if let Some(pack) = self.archive_for_command(&command) {
             return reply_while_archived(&command, pack);
         }
-        let (entity, adds_data) = (Self::entity_of(&command), command.adds_data());
+        let entity = Self::entity_of(&command);
+        let adds_data =
+            command.adds_data() || admission::adds_to_ledger(&command, context.feature_level());
         if let Some(rejection) =
             admission::suspension_rejection(&self.domains, &command, entity, context.now())
         {

@@ -493,6 +493,7 @@ mod tests {
             lot: 3,
             amount: None,
             maximum: None,
+            receipt: false,
         };
         let [named, compact] = [23, 24].map(|level| {
             let command = Command::of_domain(

@@ -7,6 +7,7 @@ pub mod auctions;
 pub mod calls;
 pub mod convert;
 pub mod grid;
+pub mod keys;
 pub mod payments;
 pub mod protocol;
 pub mod purchases;

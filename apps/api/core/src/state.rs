@@ -10,6 +10,7 @@ use grid_config::{GatewaySettings, KeyRing};
 use jiff::tz::TimeZone;
 use tickets::{Issuer, PassService, TicketSigner};
 
+use crate::auctions::notes::NoteSigner;
 use crate::grid::AppGrid;
 use crate::payments::providers::{PaymentSetup, ProviderQueries};
 use crate::purchases::PurchaseLog;
@@ -29,6 +30,7 @@ pub struct CoreState {
     /// The settings that all ticket documents share.
     pub issuer: Arc<Issuer>,
     pub signer: Arc<TicketSigner>,
+    pub notes: NoteSigner,
 }
 
 impl CoreState {
@@ -50,6 +52,7 @@ impl CoreState {
             payments: OnceLock::new(),
             issuer: Arc::new(ticket_issuer(setup.settings, setup.ticket_key)?),
             signer: Arc::new(TicketSigner::from_ring(setup.ticket_key)),
+            notes: NoteSigner::new(setup.ticket_key),
         })
     }
 }

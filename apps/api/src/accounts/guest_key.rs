@@ -7,6 +7,7 @@
 //! needs a code that is sent to the same address. Links can be revoked: each link carries the number of revocations
 //! before it.
 
+use app_api_core::keys::derive_key;
 use app_api_core::roles::BUYER;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -18,8 +19,6 @@ use grid_config::KeyRing;
 use ring::hmac;
 use serde::Serialize;
 use uuid::Uuid;
-
-use super::keys::derive_key;
 
 /// The lifetime of a guest's login.
 const LIFE_S: u64 = 86_400;

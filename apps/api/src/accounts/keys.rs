@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use app_api_core::keys::derive_key;
 use app_api_core::roles::ROLES;
 use app_rules::UserId;
 use base64::Engine;
@@ -68,12 +69,6 @@ impl std::fmt::Debug for AccountKeys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("AccountKeys(..)")
     }
-}
-
-pub(super) fn derive_key(ticket_key: &[u8; 32], purpose: &str) -> [u8; 32] {
-    let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
-    let tag = hmac::sign(&key, purpose.as_bytes());
-    std::array::from_fn(|at| tag.as_ref()[at])
 }
 
 /// The VAPID key that identifies the grid to push services.

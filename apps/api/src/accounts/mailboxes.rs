@@ -1,10 +1,9 @@
 //! Keyed hashes of email addresses, by which messages are counted per recipient without storing the address.
 
+use app_api_core::keys::derive_key;
 use credentials::address::mailbox_name;
 use ring::hmac;
 use uuid::Uuid;
-
-use super::keys::derive_key;
 
 #[derive(Debug)]
 pub(crate) struct Mailboxes(hmac::Key);

@@ -7,6 +7,7 @@ pub(crate) mod import;
 pub(crate) mod live;
 pub(crate) mod mails;
 pub(crate) mod office;
+pub(crate) mod receipts;
 pub(crate) mod saleroom;
 pub(crate) mod terms;
 pub(crate) mod video;

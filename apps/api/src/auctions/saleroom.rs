@@ -9,7 +9,6 @@ use app_api_core::calls::{
 };
 use app_api_core::grid::SaleKind;
 use app_api_core::roles::{BIDDERS, SELLERS};
-use app_rules::Named;
 use app_rules::archive::ended::Kind;
 use app_rules::archive::pump_api::{ArchiveEntry, Listing, PumpRequest, PumpResponse};
 use app_rules::auctions::auction::Status;
@@ -20,12 +19,13 @@ use app_rules::auctions::saleroom::{
     self, Answer, AnswerSecondOffer, CancelSale, Catalogue, CatalogueQuery, CorrectInvoice, Create,
     CreditInvoice, DrawsQuery, FindLots, FoundLots, InvoiceAuction, InvoiceStatus, InvoicesQuery,
     LotCost, LotCostQuery, LotNow, LotPage, LotQuery, LotsSet, NoteInvoice, OwnSale, OwnSaleQuery,
-    OwnSales, Paddle, PaddlesQuery, PayInvoice, PromoterDraws, PublishSale, QueryKind, RunLot,
-    SALES_LISTED_MAX, SaleAccount, SaleAccountQuery, SaleHead, SaleInvoices, SaleList, SalePaddles,
-    SaleTerms, SalesQuery, Search, SearchCursor, SetLimit, SetLots, SetSale, WatchLot,
-    WithdrawLotBid,
+    OwnSales, Paddle, PaddlesQuery, PayInvoice, PromoterDraws, PublishSale, QueryKind,
+    ReceiptSetup, RunLot, SALES_LISTED_MAX, SaleAccount, SaleAccountQuery, SaleHead, SaleInvoices,
+    SaleList, SalePaddles, SaleTerms, SalesQuery, Search, SearchCursor, SetLimit, SetLots, SetSale,
+    WatchLot, WithdrawLotBid,
 };
 use app_rules::domains::{self, Command, DomainQuery};
+use app_rules::{LEVEL_RECEIPTS, Named};
 use futures_util::TryFutureExt;
 use gateway::Failure;
 use gateway::auth::random_secret;
@@ -36,6 +36,7 @@ use gateway::quotas::{Meter, Quota};
 use grid_core::PartitionId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use super::{bidders, office};
 use crate::accounts::managers;
@@ -150,15 +151,23 @@ async fn create(
     CreateSale { terms, dedicated }: CreateSale,
 ) -> DomainResult<SaleHead> {
     let sale_id = new_sale_id(context, SaleKind::Sale, dedicated).await?;
-    let with_seed = |seed| {
+    let with_secrets = |seed, receipts| {
         Command::from(Create {
             sale_id,
             terms: terms.clone(),
             seed,
+            receipts,
         })
     };
-    let fingerprint = fingerprint_of(&with_seed([0; 32]));
-    as_caller(context, &fingerprint, with_seed(random_secret()?)).await
+    let fingerprint = fingerprint_of(&with_secrets([0; 32], None));
+    let client = &context.grid().client;
+    let receipts = ReceiptSetup {
+        secret: random_secret()?,
+        grid: Uuid::from_u128(client.grid_id()),
+    };
+    let receipts = (client.feature_level() >= LEVEL_RECEIPTS).then_some(receipts);
+    let command = with_secrets(random_secret()?, receipts);
+    as_caller(context, &fingerprint, command).await
 }
 
 /// A sale knows which bidders acted as managers. This adds the accounts that have got the role since their last command.

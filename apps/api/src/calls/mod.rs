@@ -17,7 +17,7 @@ use gateway::calls::CallTable;
 use gateway::{spaces, units};
 
 use crate::accounts::{self, gifts, notifications, profiles};
-use crate::auctions::{bidders, import, live, office, saleroom, video};
+use crate::auctions::{bidders, import, live, office, receipts, saleroom, video};
 use crate::payments::wallets;
 use crate::ticketing::{orders, places, plans, shows};
 use crate::{archive, desk, management};
@@ -48,6 +48,7 @@ pub static CALLS: LazyLock<CallTable> = LazyLock::new(|| {
         import::calls(),
         live::calls(),
         video::calls(),
+        receipts::calls(),
         shows::calls(),
         places::calls(),
         plans::calls(),

@@ -35,6 +35,8 @@ pub(super) fn narrow_to(entry: &mut Entry<Change>, lot: u32) -> bool {
         Some(SaleChange::LiveBid(bid)) => bid.lot == lot,
         Some(
             SaleChange::Ring(_)
+            | SaleChange::Committed(_)
+            | SaleChange::Sealed(_)
             | SaleChange::Recorded(_)
             | SaleChange::Own(_)
             | SaleChange::Statement(_)

@@ -11,6 +11,7 @@ use crate::budget::Reserve;
 use crate::common::named::Named;
 use crate::desk::DeskCommand;
 use crate::domains::{self, Domains, Rejection};
+use crate::feature_level::LEVEL_RECEIPTS;
 use crate::ids::{EventId, UserId};
 use crate::payments::wallet;
 use crate::suspension;
@@ -81,6 +82,19 @@ pub(super) fn growth_of(
         },
         _ => usual,
     }
+}
+
+/// Whether the command is a clerk's bid, which a lot's ledger keeps. A full sale rejects it, but full memory does not.
+pub(super) fn adds_to_ledger(command: &Command, feature_level: u16) -> bool {
+    use saleroom::ClerkAction::{FloorBid, PhoneBid};
+
+    let Command::Domain(Named(issued)) = command else {
+        return false;
+    };
+    let domains::Command::Saleroom(saleroom::Command::RunRing(request)) = &issued.command else {
+        return false;
+    };
+    feature_level >= LEVEL_RECEIPTS && matches!(request.action, FloorBid | PhoneBid)
 }
 
 /// A client joins again after each reconnection, to get notifications about its place.

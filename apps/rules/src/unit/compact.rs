@@ -29,7 +29,7 @@ pub struct CompactBid {
 }
 
 /// The reply to an accepted [`CompactBid`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CompactBidReply(#[serde(with = "ReplyFields")] pub(super) LotBidTaken);
 
 #[derive(Serialize, Deserialize)]
@@ -48,6 +48,8 @@ struct BidFields {
     lot: u32,
     amount: Option<Money>,
     maximum: Option<Money>,
+    #[serde(skip)]
+    receipt: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -57,6 +59,8 @@ struct ReplyFields {
     now: LotNow,
     is_leading: bool,
     is_limited: bool,
+    #[serde(skip)]
+    receipt: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]

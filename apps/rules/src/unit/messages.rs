@@ -32,7 +32,7 @@ impl Command {
     pub fn of_domain(issued: domains::Issued, feature_level: u16) -> Self {
         match issued.command {
             domains::Command::Saleroom(saleroom::Command::Bid(bid))
-                if feature_level >= LEVEL_COMPACT_BIDS =>
+                if feature_level >= LEVEL_COMPACT_BIDS && !bid.receipt =>
             {
                 Self::LotBid(CompactBid { by: issued.by, bid })
             }

@@ -48,6 +48,10 @@ pub(crate) struct TestGrid {
     pub(crate) directives: Directives,
     /// The mark of an outage, for the next entry.
     pub(crate) outage_ends_at: Option<Timestamp>,
+    /// The record of a restore, for the next entry.
+    pub(crate) restore: Option<grid_core::Restore>,
+    /// The change events of all entries, if the test enables it.
+    pub(crate) changes: Option<Vec<Change>>,
     /// Each partition's wallet postings, with the index of their entry.
     pub(crate) postings: Vec<Vec<(u64, wallet::Posted)>>,
     /// A running hash of all stored bytes, if the test enables it.
@@ -66,6 +70,8 @@ impl TestGrid {
             last_key: 0,
             directives: Directives::default(),
             outage_ends_at: None,
+            restore: None,
+            changes: None,
             postings: vec![Vec::new(); PARTITIONS as usize],
             hasher: None,
         }
@@ -107,6 +113,9 @@ impl TestGrid {
         if let Some(ends_at) = self.outage_ends_at.take() {
             bytes = grid_core::outage::mark(&bytes, ends_at).expect("plain");
         }
+        if let Some(restore) = self.restore.take() {
+            bytes = restore.add_to(&bytes).expect("plain");
+        }
         if self.directives != Directives::default() {
             bytes = self.directives.add_to(&bytes).expect("plain");
             self.directives.skips.clear();
@@ -128,6 +137,9 @@ impl TestGrid {
             self.add_to_hash(&[bytes, output].concat());
         }
         let changes = applied.batch.changes.clone();
+        if let Some(all) = &mut self.changes {
+            all.extend_from_slice(&changes);
+        }
         for change in &changes {
             if let Change::Domain(Named(domain_change)) = change
                 && let domains::DomainChange::Wallet(wallet::Change::Posted(posted)) =

@@ -3,8 +3,9 @@
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom::{
     Answer, BidOnLot, BidStep, CancelSale, CatalogueQuery, Closing, Command, Create, Done, Enrol,
-    LotQuery, NewLot, PaddlesQuery, Party, PublishSale, Query, QueryKind, RegisterToBid, Rejection,
-    RunLot, SaleAccountQuery, SaleTerms, SetLimit, SetLots, WithdrawLotBid,
+    LotQuery, NewLot, PaddlesQuery, Party, PublishSale, Query, QueryKind, ReceiptSetup,
+    RegisterToBid, Rejection, RunLot, SaleAccountQuery, SaleTerms, SetLimit, SetLots,
+    WithdrawLotBid,
 };
 use app_rules::{Change, Moment, Named, Unit, UserId, domains};
 use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
@@ -61,6 +62,10 @@ impl<'a> RealSale<'a> {
             sale_id: SALE,
             terms: Box::new(real.sale_terms()),
             seed: [0; 32],
+            receipts: Some(ReceiptSetup {
+                secret: [1; 32],
+                grid: SALE,
+            }),
         };
         real.apply_ok(HOST, Command::Create(create));
         real.apply_ok(HOST, real.set_lots(&terms.lots));
@@ -175,6 +180,7 @@ impl<'a> RealSale<'a> {
                     lot,
                     amount: (!is_maximum).then_some(terms.money(minor)),
                     maximum: is_maximum.then_some(terms.money(minor)),
+                    receipt: false,
                 };
                 (paddle, Command::Bid(bid))
             }

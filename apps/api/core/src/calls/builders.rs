@@ -223,10 +223,13 @@ pub fn submit<'a>(
         .grid()
         .submit(operation, command, wait)
         .map(move |replied| {
-            let done = replied
+            let mut done = replied
                 .map_err(|failure| failure.with_upgrade_hint(&format!("`{}`", context.name)))
                 .and_then(outcome_of);
             log_purchase(done.as_ref().err());
+            if let Ok(done @ Done::Saleroom(_)) = &mut done {
+                context.shared.core().notes.sign_receipt_in(done);
+            }
             done
         }))
 }

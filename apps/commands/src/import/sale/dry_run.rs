@@ -65,6 +65,7 @@ impl DryRunUnit {
             sale_id: SALE,
             terms: Box::new(terms.clone()),
             seed: [0; 32],
+            receipts: None,
         }))?;
         Ok(rehearsal)
     }

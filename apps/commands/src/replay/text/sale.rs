@@ -113,6 +113,8 @@ impl SaleText {
             | Change::Statement(_)
             | Change::Payout(_)
             | Change::Changed(_)
+            | Change::Committed(_)
+            | Change::Sealed(_)
             | Change::Own(_) => return None,
         };
         Some(self.columns(at, lot, paddle, &what))

@@ -115,6 +115,8 @@ impl Sale {
                 let corrections = self.corrections.iter().rev().cloned().collect();
                 Answer::Corrections(SaleCorrections { corrections })
             }
+            QueryKind::Seal(request) => Answer::Seal(Box::new(self.seal_page(request)?)),
+            QueryKind::Receipts(request) => Answer::Receipts(self.receipts_page(by, request)?),
             QueryKind::Rings(_) => Answer::Rings(self.all_rings(by)),
             _ => Answer::Head(Box::new(self.head(false))),
         })
@@ -134,6 +136,7 @@ impl Sale {
             step: self.step,
             picture: first.and_then(|lot| lot.entry.pictures.first().cloned()),
             promotion: self.promotion(),
+            has_receipts: self.receipt_issuer.is_some(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::checks::{amount, invalid, require};
 use super::cost::{increment_at, next_on_ladder};
+use super::ledger::BidKind;
 use super::lot_state::Lot;
 use super::messages::{
     BID_MINOR_MAX, BidOnLot, Closing, CorrectionKind, EnterWrittenBid, LotBidTaken, LotEvent,
@@ -133,6 +134,23 @@ impl Sale {
         user: UserId,
         bid: BidOnLot,
     ) -> Result<LotBidTaken, Rejection> {
+        let kind = bid.amount.map_or(BidKind::MAXIMUM, |_| BidKind::AMOUNT);
+        // Receipts must expose this bug. No shipped build has it.
+        if grid_core::planted_bug::is_active("drop_changed_maximum")
+            && self.find_lot(bid.lot)?.leader() == self.paddles.get(&user).copied()
+        {
+            return self.clone().place_bid(context, user, bid, kind);
+        }
+        self.place_bid(context, user, bid, kind)
+    }
+
+    fn place_bid(
+        &mut self,
+        context: Context,
+        user: UserId,
+        bid: BidOnLot,
+        kind: BidKind,
+    ) -> Result<LotBidTaken, Rejection> {
         let (number, lot) = (bid.lot, self.find_lot(bid.lot)?);
         let (field, money) = match (bid.amount, bid.maximum) {
             (Some(money), None) => ("amount", money),
@@ -160,11 +178,13 @@ impl Sale {
             self.add_step(context, number, LotEvent::Bid, Some(paddle));
             self.notify_outbid(context, number, leader);
         }
+        self.record_bid(context, number, (paddle, kind, minor), is_public);
         let now = self.lot_now(number);
         Ok(LotBidTaken {
             now,
             is_leading: now.leader == Some(paddle),
             is_limited,
+            receipt: bid.receipt.then(|| self.latest_receipt(number)).flatten(),
         })
     }
 
@@ -196,8 +216,9 @@ impl Sale {
             lot: number,
             amount: lot.is_silent().then_some(request.maximum),
             maximum: (!lot.is_silent()).then_some(request.maximum),
+            receipt: request.receipt,
         };
-        let accepted = self.bid(context, bidder.user, bid)?;
+        let accepted = self.place_bid(context, bidder.user, bid, BidKind::WRITTEN)?;
         self.notify_paddle(context, paddle, MailKind::BidEntered, number);
         self.log_for_paddle(context, by, (CorrectionKind::WrittenBid, number), paddle);
         Ok(accepted)

@@ -298,6 +298,7 @@ impl Sale {
             offered_price: None,
             is_invoiced_early: false,
             live: LiveState::default(),
+            ledger: None,
             earlier_bids: VecDeque::new(),
         }));
         if self.stage == SaleStage::Open {

@@ -48,6 +48,9 @@ impl Sale {
             })?;
             let is_unnamed = lot.state == LotState::Sold && lot.leader() == self.room_paddle;
             ensure(!is_unnamed, || format!("lot {number} is sold to no bidder"))?;
+            ensure(self.is_sealed_if_ended(lot), || {
+                format!("lot {number} has ended without a seal of all its bids")
+            })?;
             lot.visit_exposures(|paddle, share| *used.entry(paddle).or_default() += share);
         }
         let counted = self.all_bidders().map(|bidder| bidder.used);
@@ -73,6 +76,17 @@ impl Sale {
         ensure(escrow == owed, || {
             format!("{escrow} are in escrow, and {owed} should be")
         })
+    }
+
+    /// A lot that was withdrawn from a draft has no result.
+    fn is_sealed_if_ended(&self, lot: &Lot) -> bool {
+        let has_result = !lot.is_unfinished() && !lot.steps.is_empty();
+        let seal = lot.ledger.as_ref().and_then(|ledger| ledger.seal.as_ref());
+        let winner = lot.leader().filter(|_| lot.state == LotState::Sold);
+        let expected = (lot.recorded_bids() as u64, lot.state, winner);
+        self.receipt_issuer.is_none()
+            || !has_result
+            || seal.is_some_and(|seal| (seal.size, seal.state, seal.winner) == expected)
     }
 
     /// Each consignor's payouts and balance must add up to the proceeds of their lots.

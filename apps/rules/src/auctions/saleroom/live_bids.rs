@@ -1,6 +1,7 @@
 //! Floor, phone and online bids on a called lot. They compete with absentee maximums by the rules of timed lots.
 
 use super::checks::{amount, invalid, require};
+use super::ledger::BidKind;
 use super::lot_state::Offer;
 use super::messages::{
     BID_MINOR_MAX, Change, Channel, LateBid, LiveBidOutcome, LiveBidRecorded, LiveBidResult,
@@ -53,8 +54,10 @@ impl Sale {
             found_step,
             outcome,
         }));
+        let mut receipt = None;
         if outcome == LiveBidOutcome::Accepted {
             self.place_live_bid(context, number, (paddle, Channel::Online), ask);
+            receipt = sent.receipt.then(|| self.latest_receipt(number)).flatten();
         } else if let Some(ring) = self.ring_that_just_closed(number)
             && maximum >= ask
             && self.check_live_bid(number, paddle, ask).is_ok()
@@ -75,6 +78,7 @@ impl Sale {
             outcome,
             is_leading: now.leader == Some(paddle),
             now,
+            receipt,
         })
     }
 
@@ -206,5 +210,7 @@ impl Sale {
         self.count_offer(number, paddle);
         self.add_step(context, number, LotEvent::Bid, Some(paddle));
         self.notify_outbid(context, number, absentee);
+        let kind = BidKind::of_live_bid(channel);
+        self.record_bid(context, number, (paddle, kind, minor), true);
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::ledger::Ledger;
 use super::live_state::{EarlierBid, LiveState};
 use super::messages::{Channel, Closing, LotState, NewLot, PastStep, PriceReason, Settlement};
 use crate::common::named::is_default;
@@ -65,6 +66,9 @@ pub(super) struct Lot {
     /// For a live lot: the bids that later ones of the same paddle replaced, oldest first.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     pub(super) earlier_bids: VecDeque<EarlierBid>,
+    /// From the first bid or result on, in a sale with receipts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) ledger: Option<Box<Ledger>>,
 }
 
 /// A lot's leading paddle and current price.
@@ -122,6 +126,10 @@ impl Lot {
 
     pub(super) const fn is_unfinished(&self) -> bool {
         matches!(self.state, LotState::Open | LotState::HeldBack)
+    }
+
+    pub(super) fn recorded_bids(&self) -> usize {
+        self.ledger.as_ref().map_or(0, |ledger| ledger.bids.len())
     }
 
     pub(super) fn is_silent(&self) -> bool {

@@ -27,7 +27,7 @@ pub(super) fn check_queues(context: Context) -> Result<(), Rejection> {
 }
 
 impl Sale {
-    /// Records a step, and publishes the lot's new state.
+    /// Records a step, publishes the lot's new state, and seals a result.
     pub(super) fn add_step(
         &mut self,
         context: Context,
@@ -75,6 +75,9 @@ impl Sale {
             amount,
             now,
         }));
+        if !self.lot(number).is_unfinished() && event != LotEvent::Changed {
+            self.seal(context, number);
+        }
     }
 
     pub(super) fn promotion(&self) -> Option<Promotion> {
@@ -114,6 +117,7 @@ impl Sale {
             sale_id: self.sale_id,
             lot: number,
             consignor: lot.consignor,
+            has_receipts: self.receipt_issuer.is_some(),
             about: NewLot {
                 reserve: None,
                 consignor: None,

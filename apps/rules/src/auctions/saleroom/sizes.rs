@@ -19,6 +19,8 @@ pub(super) const STEP_BYTES: u64 = 48;
 const BIDDER_BYTES: u64 = 128;
 /// One paddle's bid for one lot.
 pub(super) const OFFER_BYTES: u64 = 40;
+/// A bid in a ledger.
+pub(super) const RECORDED_BID_BYTES: u64 = 32;
 const USER_BYTES: u64 = 16;
 const WATCH_BYTES: u64 = 40;
 const CHARGE_BYTES: u64 = 256;
@@ -104,6 +106,7 @@ impl Sale {
         let lots = self.lots.iter().map(|lot| {
             lot_bytes(&lot.entry)
                 + times(lot.earlier_bids.len(), OFFER_BYTES)
+                + times(lot.recorded_bids(), RECORDED_BID_BYTES)
                 + times(lot.steps.len().saturating_sub(STEPS_KEPT_MAX), STEP_BYTES)
         });
         let addresses = self.all_bidders().map(|bidder| {

@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::answers::PageBudget;
 use super::checks::{self, invalid};
+use super::ledger::Issuer;
 use super::messages::{
     Answer, BidOnLot, Change, Command, Done, InvoiceStatus, LotBidTaken, LotStatus, Notice,
     OwnSaleChanged, OwnSales, Query, QueryKind, Rejection, SALES_LISTED_MAX, SaleList, SaleStage,
@@ -139,6 +140,7 @@ impl SaleroomSpace {
                 checks::terms(&new.terms)?;
                 let mut sale = Sale::new(sale_id, by.user, *new.terms, new.seed);
                 sale.has_consignment_rules = context.feature_level() >= LEVEL_CONSIGNMENT;
+                sale.receipt_issuer = new.receipts.map(Issuer::new);
                 sale.emit_sale(context);
                 Ok(self.add(sale))
             }

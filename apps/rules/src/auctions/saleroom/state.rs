@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::accounts::{Charge, Consignor, Lapse, StoredInvoice, StoredStatement};
+use super::ledger::Issuer;
 use super::live_state::Ring;
 use super::lot_state::Lot;
 use super::messages::{
@@ -99,7 +100,10 @@ pub(super) struct Sale {
     /// Whether `invoices_from` was set by the clerk's `keep_open`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_kept_open: bool,
-    /// The running logical size of lots, addresses, invoices, consignors, statements and draws. A restore recounts it.
+    /// Present in a sale that was created at feature level 40 or later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) receipt_issuer: Option<Issuer>,
+    /// The running logical size of lots, ledgers, addresses, invoices, consignors, statements and draws. A restore recounts it.
     #[serde(skip)]
     pub(super) content_bytes: u64,
 }
@@ -287,6 +291,7 @@ impl Sale {
             room_paddle: None,
             invoices_from: None,
             is_kept_open: false,
+            receipt_issuer: None,
         }
     }
 

@@ -30,6 +30,7 @@ fn issued(by: Actor, lot: u32, minor: i64, is_maximum: bool) -> domains::Issued 
         lot,
         amount: (!is_maximum).then(|| money(minor)),
         maximum: is_maximum.then(|| money(minor)),
+        receipt: false,
     };
     domains::Issued {
         by,

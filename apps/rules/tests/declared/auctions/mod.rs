@@ -9,6 +9,7 @@ mod exemptions;
 mod live;
 mod live_sequences;
 mod persons;
+mod receipts;
 mod recorded_payments;
 mod repairs;
 mod results;

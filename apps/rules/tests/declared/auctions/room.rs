@@ -5,7 +5,7 @@ use app_rules::auctions::auction::Actor;
 use app_rules::domains::{Task, decode_task};
 use app_rules::payments::payment::{self, TaskResult};
 use app_rules::payments::wallet::Account;
-use app_rules::{Moment, UserId};
+use app_rules::{LEVEL_RECEIPTS, Moment, UserId};
 use grid_core::PartitionId;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -15,6 +15,7 @@ use crate::declared::accounts::profiles::{kinds, mails};
 use crate::declared::test_grid::{TestGrid, euro, money, user};
 
 pub(crate) const SALE: Uuid = Uuid::from_u128(0x5a1e << 112);
+pub(super) const GRID: Uuid = Uuid::from_u128(0x621d << 112);
 pub(crate) const HOST: u128 = 50;
 pub(super) const SELLER: u128 = 51;
 pub(super) const MANAGER: u128 = 52;
@@ -85,7 +86,10 @@ impl Room {
             payments: Default::default(),
         };
         room.grid.pay_in(user(HOST), 100_000);
-        room.run(HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}));
+        let receipts = json!({"secret": vec![9; 32], "grid": GRID});
+        let receipts = (room.grid.rules >= LEVEL_RECEIPTS).then_some(receipts);
+        let create = json!({"terms": terms, "seed": vec![7; 32], "receipts": receipts});
+        room.run(HOST, "Create", create);
         let lots = lots.iter().zip(1..).map(|(changes, label): (_, u32)| {
             let mut lot = json!({"label": label.to_string(), "title": "Vase", "start": money(10_000), "seller": user(SELLER)});
             change(&mut lot, changes);

@@ -66,6 +66,7 @@ impl Scenario<'_> {
             (&sold["now"]["leader"], &sold["now"]["price"]),
             (&json!(1), &euros("110.00"))
         );
+        self.receipts().await;
         self.undone_step().await;
         self.desk().await;
         self.webcast().await;
@@ -74,6 +75,21 @@ impl Scenario<'_> {
     async fn clerk(&mut self, mut action: Value) -> Value {
         action["step"] = self.request(HOST, "rings", json!({})).await["rings"][0]["step"].take();
         self.request(HOST, "run_ring", action).await
+    }
+
+    async fn receipts(&mut self) {
+        let own = self
+            .request(self.ann, "lot_receipts", json!({"lot": 1}))
+            .await;
+        assert_eq!(own["total"], 1, "{own}");
+        assert!(text(&own["receipts"][0]).contains("\nkind online\namount 110.00 EUR\n"));
+        let sealed = self.request(self.ben, "lot_seal", json!({"lot": 1})).await;
+        assert!(text(&sealed["note"]).contains("\nwinner 1\nprice 110.00 EUR\n"));
+        assert_eq!(sealed["commitments"].as_array().map(Vec::len), Some(2));
+        let open = self.request(self.ben, "lot_seal", json!({"lot": 2})).await;
+        assert_eq!(open, json!({"status": "not_yet"}));
+        let keys = self.call(self.ben, "receipt_keys", Value::Null).await;
+        assert!(text(&keys["keys"][0]["key"]).starts_with("spacegrid-receipts+"));
     }
 
     /// A mistyped floor bid draws a price from a written bid. After the undo, neither a query nor a resumed subscription has it.

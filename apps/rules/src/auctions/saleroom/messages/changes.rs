@@ -7,11 +7,13 @@ use uuid::Uuid;
 use super::consignors::{SellerPayout, Statement};
 use super::corrections::Correction;
 use super::live::{ClerkActed, LiveBidRecorded};
+use super::receipts::{BidsRecorded, LotSealed};
 use super::terms::{NewLot, SaleTerms};
 use super::views::{
     Invoice, LotEvent, LotNow, Paddle, PromoterDraw, Promotion, SaleStage, Settlement,
 };
 use super::webcast::{Recording, RingChanged};
+use crate::common::named::is_default;
 use crate::domain::message::{self, ChangeKind, RecordKey};
 use crate::ids::UserId;
 use crate::money::Money;
@@ -40,6 +42,8 @@ pub enum Change {
     LiveBid(LiveBidRecorded),
     Ring(Box<RingChanged>),
     Recorded(Box<Recording>),
+    Committed(BidsRecorded),
+    Sealed(Box<LotSealed>),
 }
 
 /// A sale with all its terms.
@@ -84,6 +88,9 @@ pub struct LotListed {
     /// The consignor's number in the sale.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consignor: Option<u32>,
+    /// Whether the lot's bids get receipts, and its results seals.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_receipts: bool,
 }
 
 /// The bidding status of a lot.
@@ -141,6 +148,8 @@ impl message::ChangeEvent for Change {
             Self::LiveBid(change) => ChangeKind::logged("live_bid_recorded", change.sale_id),
             Self::Ring(change) => ChangeKind::public("ring_changed", (TOPIC, change.sale_id)),
             Self::Recorded(change) => ChangeKind::logged("video_recorded", change.sale_id),
+            Self::Committed(change) => ChangeKind::logged("bids_recorded", change.sale_id),
+            Self::Sealed(change) => ChangeKind::logged("lot_sealed", change.sale_id),
         }
     }
 }

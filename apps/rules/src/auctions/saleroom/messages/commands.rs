@@ -10,6 +10,7 @@ use super::live::{ClerkAction, ReceivedBid, RegisterFloorBidder, RunRing};
 use super::lot_edits::{EditLots, LotField};
 use super::payments::{RecordPayment, SetDueDate, SetExemption, UseDeposit};
 use super::percent::FinePercent;
+use super::receipts::ReceiptSetup;
 use super::results::{ChangeBuyer, EnterWrittenBid, InvoicePaddle, SellLot};
 use super::similar::SimilarAccount;
 use super::terms::{Closing, Handover, NewLot, Party, PayWith, SaleTerms, default_u32};
@@ -18,7 +19,9 @@ use crate::auctions::reputation::messages::ReputationCounts;
 use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message;
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LIVE_SALES, LEVEL_REPAIRS, LEVEL_SALEROOM};
+use crate::feature_level::{
+    LEVEL_CONSIGNMENT, LEVEL_LIVE_SALES, LEVEL_RECEIPTS, LEVEL_REPAIRS, LEVEL_SALEROOM,
+};
 use crate::ids::{AuctionId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -32,6 +35,9 @@ pub struct Create {
     pub terms: Box<SaleTerms>,
     /// The seed of the promoter's draws, from the gateway's operating system.
     pub seed: [u8; 32],
+    /// Present from feature level 40 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub receipts: Option<ReceiptSetup>,
 }
 
 /// Change the terms of a sale.
@@ -183,6 +189,9 @@ pub struct BidOnLot {
     /// price.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maximum: Option<Money>,
+    /// Whether the reply should have the bid's signed receipt. `lot_receipts` returns it later in any case.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub receipt: bool,
 }
 
 /// Withdraw a paddle's bids from a lot. On a live lot, the staff withdraws only the paddle's latest bid.
@@ -363,6 +372,16 @@ commands! {
 }
 
 impl Command {
+    const fn uses_receipts(&self) -> bool {
+        match self {
+            Self::Create(new) => new.receipts.is_some(),
+            Self::Bid(bid) => bid.receipt,
+            Self::BidLive(bid) => bid.sent.receipt,
+            Self::EnterWrittenBid(bid) => bid.receipt,
+            _ => false,
+        }
+    }
+
     fn uses_repairs(&self) -> bool {
         match self {
             Self::ChangeBuyer(_)
@@ -486,6 +505,9 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
+        if self.uses_receipts() {
+            return LEVEL_RECEIPTS;
+        }
         let knows_persons = match self {
             Self::Enrol(enrol) => {
                 enrol.address.is_some() || !(enrol.other_ids.is_empty() && enrol.similar.is_empty())

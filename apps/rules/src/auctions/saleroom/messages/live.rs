@@ -94,6 +94,9 @@ pub struct BidLive {
     pub amount: Money,
     /// The lot's `step` as the bidder saw it, for the record.
     pub step: u64,
+    /// Whether the reply should have the bid's signed receipt. `lot_receipts` returns it later in any case.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub receipt: bool,
 }
 
 /// A [`BidLive`] as a gateway submits it.
@@ -124,7 +127,7 @@ pub enum LiveBidOutcome {
 }
 
 /// The result of an online bid on a live lot. A bid that lost a race is no error, because the sale records it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LiveBidResult {
     /// Whether the bid was placed, or why not.
     pub outcome: LiveBidOutcome,
@@ -132,6 +135,9 @@ pub struct LiveBidResult {
     pub is_leading: bool,
     /// The lot's state after the bid.
     pub now: LotNow,
+    /// An accepted bid's receipt, as a signed C2SP note, if the request asked for it and the sale `has_receipts`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub receipt: Option<String>,
 }
 
 /// Register a bidder without an account at the sale's desk. For the sale's staff.

@@ -10,6 +10,7 @@ use super::consignors::{
 use super::corrections::{CorrectionsQuery, SaleCorrections};
 use super::invoice_pages::{Contact, InvoicePage, InvoiceQuery, InvoicesQuery, SaleInvoices};
 use super::live::{Rings, RingsQuery};
+use super::receipts::{LotReceipts, ReceiptsQuery, SealPage, SealQuery};
 use super::search::{FindLots, FoundLots, LotGroup, SearchCursor};
 use super::terms::{Closing, Handover, NewLot, Party};
 use super::views::{
@@ -44,6 +45,8 @@ queries! {
     Statement(StatementQuery),
     Corrections(CorrectionsQuery),
     Rings(RingsQuery),
+    Seal(SealQuery),
+    Receipts(ReceiptsQuery),
     ;
     /// The public view of a published sale.
     Head { sale_id: Uuid },
@@ -96,6 +99,8 @@ impl QueryKind {
             | Self::Statement(StatementQuery { sale_id, .. })
             | Self::Corrections(CorrectionsQuery { sale_id })
             | Self::Rings(RingsQuery { sale_id })
+            | Self::Seal(SealQuery { sale_id, .. })
+            | Self::Receipts(ReceiptsQuery { sale_id, .. })
             | Self::Consignor { sale_id, .. }
             | Self::People { sale_id }
             | Self::Head { sale_id } => Some(*sale_id),
@@ -140,6 +145,8 @@ pub enum Answer {
     Statement(Box<StatementPage>),
     Corrections(SaleCorrections),
     Rings(Rings),
+    Seal(Box<SealPage>),
+    Receipts(LotReceipts),
     People(Vec<UserId>),
     /// The titles of the sales.
     Obligations(Vec<String>),

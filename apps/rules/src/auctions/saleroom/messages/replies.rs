@@ -43,7 +43,7 @@ pub struct LotsSet {
 }
 
 /// An accepted bid. Another bidder's maximum may have outbid it at once.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LotBidTaken {
     /// The lot's state after the bid.
     pub now: LotNow,
@@ -52,6 +52,10 @@ pub struct LotBidTaken {
     /// Whether the bidder's limit currently covers only part of their maximum.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_limited: bool,
+    /// The bid's receipt, as a signed C2SP note, if the request asked for it and the sale `has_receipts`. Keep it secret: it
+    /// shows the amount.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub receipt: Option<String>,
 }
 
 /// The status of the invoice that a command named, or of the one that it issued.

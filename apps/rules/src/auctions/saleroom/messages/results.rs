@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::terms::Party;
+use crate::common::named::is_default;
 use crate::money::Money;
 
 /// Give a sold lot to another paddle, at its hammer price. If the lot is on an invoice, a credit note takes it off, and the new
@@ -59,6 +60,9 @@ pub struct EnterWrittenBid {
     pub paddle: u32,
     /// The secret maximum. On a silent lot, the amount of the bid.
     pub maximum: Money,
+    /// Whether the reply should have the bid's signed receipt. Later, only the paddle's holder can get it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub receipt: bool,
 }
 
 /// Invoice the lots that a paddle has won so far, before the sale ends. Lots that it wins later get another invoice.

@@ -50,6 +50,9 @@ pub struct SaleHead {
     /// Data for verifying the promoter's draws, if the sale has a promoter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub promotion: Option<Promotion>,
+    /// Whether bids get receipts, and results seals. Sales that were created before feature level 40 have none.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_receipts: bool,
 }
 
 /// Data for verifying the promoter's draws.
