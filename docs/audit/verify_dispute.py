@@ -1,21 +1,28 @@
 #!/usr/bin/env python3
-"""Verifies a folder of `grid audit dispute` offline. It needs only Python and verify_proof.py beside it.
+"""Verifies a folder of `grid audit dispute` offline. It needs only Python, and the two other scripts beside it.
 
-    python3 verify_dispute.py FOLDER PUBLIC_KEY [PUBLIC_KEY...]
+    python3 verify_dispute.py FOLDER PUBLIC_KEY... [RECEIPT_KEY... --receipts FILE...]
 
-A PUBLIC_KEY is 64 hexadecimal digits, as `grid audit key` shows it. Get it from a source that you trust, not from the
-folder. Give several if the operator has changed the key. The exit code is 0 if the folder is valid, and 1 if not.
+A PUBLIC_KEY is 64 hexadecimal digits, as `grid audit key` shows it. A RECEIPT_KEY begins with `spacegrid-receipts+`,
+and is in the conditions of sale. Get both from a source that you trust, not from the folder. Give several if the
+operator has changed a key. A FILE has a bidder's receipts; keep it outside the folder.
+
+The exit code is 0 if the folder is valid and includes every receipt, 1 if it is not valid, 2 if the arguments or the
+receipts cannot be used, and 3 if a receipt is not included.
 """
 
 from __future__ import annotations
 
+import gc
 import hashlib
 import json
+import os
 import re
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import cache
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -23,13 +30,16 @@ from typing import Any
 # In the folder itself, a cache of compiled code would be an extra file.
 sys.dont_write_bytecode = True
 
-from verify_proof import wrong_with  # noqa: E402
+from verify_proof import leaf_of, wrong_with  # noqa: E402
+from verify_receipts import KEY, SealedLot, UnusableError, read_notes, seal_problems  # noqa: E402
 
 FORMAT = "spacegrid-dispute-1"
 CHECKSUMS = "SHA256SUMS"
 TEXTS = ("README.txt", "timeline.txt")
-# Folders of earlier versions lack them.
-VERIFIERS = ("verify_dispute.py", "verify_proof.py")
+COMMITMENTS = "commitments.txt"
+# Folders of earlier versions lack these, and a lot without a seal has no commitments.
+OPTIONAL = ("verify_dispute.py", "verify_proof.py", "verify_receipts.py", COMMITMENTS)
+HASH = re.compile("[0-9a-f]{64}")
 EPOCH = datetime(1970, 1, 1)
 # A shorter time between two segments is no interruption.
 GAP_MIN = timedelta(seconds=1)
@@ -102,9 +112,19 @@ PHRASES = {
         (" to {}", "ended_at"),
         (", SHA-256 {}", "sha256"),
     ],
+    "Sealed": [
+        ("seal {}", "number"),
+        (" of step {}", "step"),
+        (": the lot is {}", "state"),
+        (" to paddle {}", "winner"),
+        (" at {}", "price"),
+        ("; bids: {}", "size"),
+        (", of which public: {}", "public_bids"),
+        (", root {}", "root"),
+    ],
 }
 # The path of the lot's number, for the types of change that belong to one lot.
-LOT_PATHS = {"Listed": "lot", "Opened": "now/lot", "Step": "now/lot", "LiveBid": "lot", "Clerk": "lot"}
+LOT_PATHS = {"Listed": "lot", "Opened": "now/lot", "Step": "now/lot", "LiveBid": "lot", "Clerk": "lot", "Sealed": "lot"}
 
 
 class InvalidError(Exception):
@@ -127,9 +147,17 @@ class Change:
 
     def get(self, path: str) -> Any:
         value: Any = self.body
-        for key in path.split("/"):
-            value = value.get(key) if isinstance(value, dict) else None
+        try:
+            for key in keys_of(path):
+                value = value[key]
+        except (KeyError, TypeError):
+            return None
         return value
+
+
+@cache
+def keys_of(path: str) -> tuple[str, ...]:
+    return tuple(path.split("/"))
 
 
 def require_none(problems: list[str]) -> None:
@@ -137,12 +165,33 @@ def require_none(problems: list[str]) -> None:
         raise InvalidError(*problems)
 
 
-def hash_file(path: Path) -> str:
+def blocks_of(path: str) -> Iterator[bytes]:
+    """Uses no file object, which would take longer than reading a proof does."""
+    file = os.open(path, os.O_RDONLY | getattr(os, "O_BINARY", 0))
+    try:
+        while block := os.read(file, 1 << 16):
+            yield block
+    finally:
+        os.close(file)
+
+
+def hash_file(path: str) -> str:
     digest = hashlib.sha256()
-    with path.open("rb") as file:
-        while block := file.read(1 << 20):
-            digest.update(block)
+    for block in blocks_of(path):
+        digest.update(block)
     return digest.hexdigest()
+
+
+def files_in(folder: str, prefix: str = "") -> Iterator[tuple[str, str]]:
+    """Yields the name and the path of each file."""
+    for entry in os.scandir(folder):
+        if entry.is_dir(follow_symlinks=False):
+            yield from files_in(entry.path, f"{prefix}{entry.name}/")
+        elif entry.is_file(follow_symlinks=False):
+            yield prefix + entry.name, entry.path
+        else:
+            # A link could show other content later, and a device might never end.
+            raise InvalidError(f"{prefix}{entry.name} is not a regular file")
 
 
 def format_time(at: datetime) -> str:
@@ -155,11 +204,7 @@ def parse_time(text: str) -> datetime:
 
 def check_files(folder: Path) -> dict[str, str]:
     """Compares the folder with its list of checksums. Returns the hash of each file by its name."""
-    paths = {path.relative_to(folder).as_posix(): path for path in folder.rglob("*")}
-    # A link could show other content later, and a device might never end.
-    odd = [name for name, path in paths.items() if path.is_symlink() or not (path.is_file() or path.is_dir())]
-    require_none([f"{name} is not a regular file" for name in odd])
-    found = {name: hash_file(path) for name, path in paths.items() if path.is_file()}
+    found = {name: hash_file(path) for name, path in files_in(str(folder))}
     if found.pop(CHECKSUMS, None) is None:
         raise InvalidError(f"{CHECKSUMS} is missing from {folder}")
     lines = (folder / CHECKSUMS).read_text(encoding="utf-8").splitlines()
@@ -168,7 +213,7 @@ def check_files(folder: Path) -> dict[str, str]:
     for name in sorted({*found, *listed, *TEXTS}):
         if name not in found:
             problems.append(f"{name} is missing")
-        elif name not in listed or not (name in TEXTS + VERIFIERS or name.startswith(("proofs/", "video/"))):
+        elif name not in listed or not (name in TEXTS + OPTIONAL or name.startswith(("proofs/", "video/"))):
             problems.append(f"{name} is extra")
         elif found[name] != listed[name]:
             problems.append(f"{name} was changed")
@@ -176,11 +221,51 @@ def check_files(folder: Path) -> dict[str, str]:
     return found
 
 
-def read_proof(folder: Path, name: str, keys: list[bytes]) -> Change:
-    try:
-        proof = json.loads((folder / name).read_bytes())
+class Proofs:
+    """Checks many proofs. Those under one root share its signature, and most of their paths."""
+
+    def __init__(self, keys: list[bytes]) -> None:
+        self.keys = keys
+        # By a root's hash: its fields, and the hashes known to be in its tree, by their height and position.
+        self.trees: dict[str, tuple[Any, dict[tuple[int, int], bytes]]] = {}
+
+    def wrong_with(self, proof: Any) -> str | None:
+        root, nodes = self.trees.get(proof["root"]["root"], (None, {}))
+        fact = proof["fact"]
+        is_plain = isinstance(fact["payload"], str) and "\n" not in fact["kind"] + fact["entity"]
+        if root == proof["root"] and is_plain and fact["partition"] == root["partition"]:
+            is_known, path = self.climb(proof, nodes)
+            if is_known and proof["format"] == "spacegrid-proof-1":
+                nodes.update(path)
+                return None
         signer = bytes.fromhex(proof["root"]["public_key"])
-        if wrong := wrong_with(proof, signer if signer in keys else keys[0]):
+        if wrong := wrong_with(proof, signer if signer in self.keys else self.keys[0]):
+            return wrong
+        self.trees[proof["root"]["root"]] = (proof["root"], self.climb(proof, {})[1])
+        return None
+
+    @staticmethod
+    def climb(proof: Any, known: dict[tuple[int, int], bytes]) -> tuple[bool, dict[tuple[int, int], bytes]]:
+        """Hashes upwards from a leaf. Returns whether that meets a known hash, and the hashes on the way."""
+        place, last, node = proof["leaf_index"], proof["root"]["leaves"] - 1, leaf_of(proof["fact"])
+        height, siblings, path = 0, iter(proof["path"]), {}
+        while (height, place) not in known and 0 <= place <= last:
+            path[height, place] = node
+            if last == 0:
+                break
+            if place ^ 1 <= last:
+                other = path[height, place ^ 1] = bytes.fromhex(next(siblings, ""))
+                if len(other) != len(node):
+                    return False, path
+                node = hashlib.sha256(b"\x01" + (other + node if place % 2 else node + other)).digest()
+            height, place, last = height + 1, place // 2, last // 2
+        return known.get((height, place)) == node, path
+
+
+def read_proof(folder: str, name: str, proofs: Proofs) -> Change:
+    try:
+        proof = json.loads(b"".join(blocks_of(f"{folder}/{name}")))
+        if wrong := proofs.wrong_with(proof):
             raise InvalidError(f"{name}: {wrong}")
         fact = proof["fact"]
         ((change_type, body),) = json.loads(fact["payload"])["Domain"]["Saleroom"].items()
@@ -308,32 +393,62 @@ def check_video(hashes: dict[str, str], changes: list[Change]) -> list[str]:
     return notes
 
 
-def verify(folder: Path, keys: list[bytes]) -> list[str]:
-    """Returns the report on a valid folder, or raises InvalidError."""
-    hashes = check_files(folder)
-    proofs = (read_proof(folder, name, keys) for name in sorted(hashes) if name.startswith("proofs/"))
-    changes = sorted(proofs, key=lambda change: change.place)
+def read_commitments(folder: Path, hashes: dict[str, str]) -> list[bytes]:
+    lines = (folder / COMMITMENTS).read_text(encoding="utf-8").splitlines() if COMMITMENTS in hashes else []
+    if not all(map(HASH.fullmatch, lines)):
+        raise InvalidError(f"{COMMITMENTS} has a line that is no hash")
+    return list(map(bytes.fromhex, lines))
+
+
+def seal_line(lot: SealedLot) -> str:
+    if not lot.listed.get("has_receipts"):
+        return "This lot has no seal, because its sale was created before there were receipts."
+    if not lot.seals:
+        return "The folder has no result of this lot, and so no seal."
+    return f"The folder has every bid of seal {lot.seals[-1].get('number')}: {lot.seals[-1].get('size')} in all."
+
+
+def verify(folder: Path, keys: list[bytes]) -> tuple[SealedLot, list[str]]:
+    """Returns the lot of a valid folder and the report on it, or raises InvalidError."""
+    hashes, proofs, path = check_files(folder), Proofs(keys), str(folder)
+    read = (read_proof(path, name, proofs) for name in sorted(hashes) if name.startswith("proofs/"))
+    changes = sorted(read, key=lambda change: change.place)
     check_subject(changes)
-    require_none(list(omissions(changes)))
+    commitments = read_commitments(folder, hashes)
+    require_none([*omissions(changes), *seal_problems(changes, commitments)])
     check_timeline(folder, changes)
     notes = check_video(hashes, changes)
     latest = {change.type: change for change in changes}
     segments = sum(name.startswith("video/") for name in hashes)
-    return [
+    lot = SealedLot(changes, commitments)
+    return lot, [
         f"VALID: {len(changes)} proofs, the timeline and {segments} video segments of sale {changes[0].sale_id}",
         *(line_of(latest[change_type]) for change_type in ("Listed", "Step") if change_type in latest),
+        seal_line(lot),
         *(f"NOTE: {note}" for note in notes),
-        f"Fingerprint: {hash_file(folder / CHECKSUMS)}",
+        f"Fingerprint: {hash_file(f'{folder}/{CHECKSUMS}')}",
         "This does not prove that the folder is complete: rejected bids, messages, edits or the end could be left out.",
     ]
 
 
 def main(arguments: list[str]) -> int:
-    if len(arguments) < 3 or not all(re.fullmatch("[0-9a-fA-F]{64}", key.strip()) for key in arguments[2:]):
+    given = [argument.strip() for argument in arguments[2:]]
+    keys = [bytes.fromhex(key) for key in given if HASH.fullmatch(key.lower())]
+    receipt_keys = [key for key in given if KEY.fullmatch(key)]
+    others = [other for other in given if not HASH.fullmatch(other.lower()) and other not in receipt_keys]
+    files = [Path(other) for other in others[1:] if other != "--receipts"]
+    if not keys or (others and not (others[0] == "--receipts" and files and receipt_keys)):
         print(__doc__)
         return 2
+    # The proofs have no cycles, and looking for some would take a third of the time.
+    gc.disable()
     try:
-        code, report = 0, verify(Path(arguments[1]), [bytes.fromhex(key) for key in arguments[2:]])
+        notes = [note for file in files for note in read_notes(file, receipt_keys)]
+        lot, report = verify(Path(arguments[1]), keys)
+        includes_all, verdicts = lot.report(notes)
+        code, report = 0 if includes_all else 3, report + verdicts
+    except UnusableError as error:
+        code, report = 2, [f"UNUSABLE: {error}"]
     except InvalidError as error:
         code, report = 1, [f"INVALID: {problem}" for problem in error.args]
     except (OSError, UnicodeError) as error:

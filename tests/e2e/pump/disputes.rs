@@ -1,16 +1,18 @@
 //! A live lot in SQL, in `grid replay` and in `grid audit dispute`, whose folder is verified offline and then tampered with.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
 use sqlx::AssertSqlSafe;
 
 use super::audit::database;
+use super::dispute_folder::{
+    Files, assert_has_in_order, content, line_with, omit, read_folder, replace, resealed, sha256,
+    verify, verify_receipts,
+};
 use crate::support::{Grid, Outcome, person, text, wait_for};
 
 const HOST: u128 = 1;
@@ -18,29 +20,15 @@ const HOST: u128 = 1;
 const ANN: u128 = 2;
 /// The online bidder, with paddle 2.
 const BEN: u128 = 3;
-/// Ann's maximum, which no bid reaches.
+/// Ann's maximums, which no bid reaches.
+const FIRST_MAXIMUM: &str = "6666.00";
 const MAXIMUM: &str = "7777.00";
 const OTHER_LOTS_BID: &str = "5555.00";
 const OTHER_LOTS_REASON: &str = "The clock's buyer";
 const SEGMENT: &str = "video/ring-1-kept.mp4";
 
-/// A folder's files by their relative names.
-type Files = BTreeMap<String, Vec<u8>>;
-
 fn euros(amount: &str) -> Value {
     json!({"amount": amount, "currency": "EUR"})
-}
-
-fn sha256(content: &[u8]) -> String {
-    hex::encode(Sha256::digest(content))
-}
-
-fn assert_has_in_order(whole: &str, parts: &[&str]) {
-    let mut rest = whole;
-    for part in parts {
-        let found = rest.split_once(part);
-        rest = found.unwrap_or_else(|| panic!("no {part} in:\n{whole}")).1;
-    }
 }
 
 struct Sale<'a> {
@@ -96,8 +84,10 @@ impl<'a> Sale<'a> {
             let bid = json!({"lot": 2, "amount": euros(amount), "step": step});
             assert_eq!(self.post(BEN, "bid-live", bid).await["outcome"], outcome);
         };
-        let absentee = json!({"lot": 2, "maximum": euros(MAXIMUM)});
-        self.post(ANN, "bid", absentee).await;
+        for maximum in [FIRST_MAXIMUM, MAXIMUM] {
+            let absentee = json!({"lot": 2, "maximum": euros(maximum)});
+            self.post(ANN, "bid", absentee).await;
+        }
         let other = json!({"action": "floor_bid", "paddle": 3, "amount": euros(OTHER_LOTS_BID)});
         let opened = self.clerk([act("open"), other, act("sell"), act("open")]);
         let opened = opened.await;
@@ -148,6 +138,12 @@ impl<'a> Sale<'a> {
             let call = ["call", "log_recording", "--with", &segment.to_string()];
             self.grid.run(&call).done();
         }
+    }
+
+    /// The reply with the receipts for the second lot that `user` may read.
+    async fn receipts(&self, user: u128, more: &str) -> Value {
+        let path = format!("/v1/saleroom/receipts?sale_id={}&lot=2{more}", self.id);
+        self.grid.get(&path, person(user)).await
     }
 
     fn export(&self, out: &Path, options: &[&str]) -> Outcome {
@@ -220,77 +216,6 @@ fn the_replay_describes_it(sale: &Sale<'_>, folder: &Path) {
     assert!(!private.contains(OTHER_LOTS_BID), "{private}");
 }
 
-fn read_folder(folder: &Path) -> Files {
-    let entries = ["", "proofs", "video"]
-        .into_iter()
-        .flat_map(|part| fs::read_dir(folder.join(part)).into_iter().flatten());
-    let paths = entries.map(|entry| entry.expect("listed").path());
-    let read = |path: std::path::PathBuf| {
-        let name = path.strip_prefix(folder).expect("inside").display();
-        (name.to_string(), fs::read(&path).expect("read"))
-    };
-    paths.filter(|path| path.is_file()).map(read).collect()
-}
-
-fn content(files: &Files, name: &str) -> String {
-    String::from_utf8(files[name].clone()).expect("text")
-}
-
-/// Returns the verifier's exit code and output.
-fn verify(files: &Files, key: &str) -> (Option<i32>, String) {
-    let folder = tempfile::tempdir().expect("temporary directory");
-    for (name, content) in files {
-        let path = folder.path().join(name);
-        fs::create_dir_all(path.parent().expect("inside")).expect("created");
-        fs::write(path, content).expect("written");
-    }
-    let script = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../docs/audit/verify_dispute.py"
-    );
-    let mut python = Command::new("python3");
-    let output = python.args(["-B", script]).arg(folder.path()).arg(key);
-    let output = output.output().expect("Python is installed");
-    let printed = [output.stdout, output.stderr].concat();
-    (
-        output.status.code(),
-        String::from_utf8_lossy(&printed).into_owned(),
-    )
-}
-
-fn replace(files: &mut Files, name: &str, from: &str, to: &str) {
-    let before = content(files, name);
-    assert!(before.contains(from), "{from} in {name}");
-    files.insert(name.to_owned(), before.replace(from, to).into_bytes());
-}
-
-/// The first line of the timeline that has `part`, and the name of its proof.
-fn line_with(files: &Files, part: &str) -> (String, String) {
-    let timeline = content(files, "timeline.txt");
-    let line = timeline.lines().find(|line| line.contains(part));
-    let line = line.expect(part);
-    let place = line.split_whitespace().nth(1).expect("a position");
-    (format!("{line}\n"), format!("proofs/{place}.json"))
-}
-
-/// Removes a line of the timeline together with its proof.
-fn omit(files: &mut Files, part: &str) {
-    let (line, proof) = line_with(files, part);
-    replace(files, "timeline.txt", &line, "");
-    files.remove(&proof);
-}
-
-/// Rewrites the checksums, as a careful forger would.
-fn resealed(mut files: Files) -> Files {
-    files.remove("SHA256SUMS");
-    let lines = files
-        .iter()
-        .map(|(name, content)| format!("{}  {name}\n", sha256(content)));
-    let checksums = lines.collect::<String>();
-    files.insert("SHA256SUMS".to_owned(), checksums.into_bytes());
-    files
-}
-
 fn tampering_is_found(files: &Files, other_lot: &Files, key: &str) {
     let edited = |edit: &dyn Fn(&mut Files)| {
         let mut files = files.clone();
@@ -330,6 +255,12 @@ fn tampering_is_found(files: &Files, other_lot: &Files, key: &str) {
             "several lots",
         ),
         (forged(&|it| omit(it, "absentee bid")), "a bid before step"),
+        (forged(&|it| omit(it, "seal 1 ")), "the seal of step"),
+        (forged(&|it| omit(it, "seal 3 ")), "the seal of step"),
+        (
+            forged(&|it| drop(it.remove("commitments.txt"))),
+            "commitments.txt has only 0",
+        ),
         (forged(&|it| omit(it, ": accepted")), "that caused step"),
         (forged(&|it| omit(it, "clerk: fair")), "that caused step"),
         (forged(&|it| omit(it, ": undone")), "refers to"),
@@ -343,11 +274,71 @@ fn tampering_is_found(files: &Files, other_lot: &Files, key: &str) {
         assert_eq!(code, Some(1), "{reason}: {printed}");
         assert_has_in_order(&printed, &["INVALID: ", reason]);
     }
+    // A leader's changed maximum has no step, so only its commitment shows it.
+    for commitment in content(files, "commitments.txt").split_inclusive('\n') {
+        let other = format!("{}\n", sha256(commitment.as_bytes()));
+        for (replacement, reason) in [("", "has only"), (&other, "differs from the bids of seal")] {
+            let tampered = forged(&|it| replace(it, "commitments.txt", commitment, replacement));
+            let (code, printed) = verify(&tampered, key);
+            assert!(code == Some(1) && printed.contains(reason), "{printed}");
+        }
+    }
     let (code, printed) = verify(files, &"11".repeat(32));
     assert!(
         code == Some(1) && printed.contains("another key"),
         "{printed}"
     );
+}
+
+fn notes_in(reply: &Value) -> String {
+    let receipts = reply["receipts"].as_array().expect("receipts");
+    receipts.iter().map(text).collect::<Vec<_>>().join("\n")
+}
+
+fn each_receipt_is_explained(files: &Files, keys: [&str; 2], replies: &[Value; 4]) {
+    let all = replies.each_ref().map(notes_in).join("\n");
+    let (code, expected) = verify_receipts(files, keys, all.as_bytes());
+    assert_eq!(code, Some(0), "{expected}");
+    let verdicts = [
+        "every bid of seal 3: 6 in all",
+        "INCLUDED: maximum bid of 6666.00 EUR by paddle 1",
+        "INCLUDED: maximum bid of 7777.00 EUR by paddle 1",
+        "gave the lot to another paddle",
+        "INCLUDED: online bid of",
+        "It was outbid",
+        "INCLUDED: phone bid of 200.00 EUR by paddle 3",
+        "INCLUDED: floor bid of",
+        "The clerk undid it",
+    ];
+    assert_has_in_order(&expected, &verdicts);
+
+    let windows = format!("\u{feff}{}", all.replace('\n', "\r\n"));
+    let quoted = format!("You wrote:\n> {}", all.replace('\n', " \n> "));
+    let saved = [
+        windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        windows.into_bytes(),
+        quoted.replace('\u{2014}', "-").into_bytes(),
+        format!("{:#}", json!(replies)).into_bytes(),
+    ];
+    for file in saved {
+        let (code, printed) = verify_receipts(files, keys, &file);
+        assert_eq!((code, &printed), (Some(0), &expected));
+    }
+    let unusable = [
+        (
+            all.replace(MAXIMUM, "9999.00"),
+            "changed after it was signed",
+        ),
+        (all[..all.len() - 20].to_owned(), "no whole signature"),
+        ("Dear sirs".to_owned(), "has no receipt"),
+    ];
+    for (file, reason) in unusable {
+        let (code, printed) = verify_receipts(files, keys, file.as_bytes());
+        assert!(code == Some(2) && printed.contains(reason), "{printed}");
+    }
+    let folder: String = files.keys().map(|name| content(files, name)).collect();
+    let mut salts = all.lines().filter_map(|line| line.strip_prefix("salt "));
+    assert!(!salts.any(|salt| folder.contains(salt)));
 }
 
 fn the_folder_has_the_lot_and_no_secret(files: &Files) {
@@ -384,6 +375,7 @@ fn the_folder_has_the_lot_and_no_secret(files: &Files) {
     let all: String = files.keys().map(|name| content(files, name)).collect();
     let ann = person(ANN).to_string();
     let secrets = [
+        FIRST_MAXIMUM,
         MAXIMUM,
         OTHER_LOTS_BID,
         OTHER_LOTS_REASON,
@@ -431,6 +423,13 @@ async fn a_disputed_lot_is_exported_and_verified_offline() {
     let own_bids = own.done()["database"]["live_bids"].take();
     assert_eq!(own_bids.as_array().map(Vec::len), Some(3));
     let key = text(&grid.run(&["audit", "key"]).done()["public_key"]).to_owned();
+    let receipt_keys = grid.get("/v1/saleroom/keys", person(ANN)).await;
+    let receipts = [
+        sale.receipts(ANN, "").await,
+        sale.receipts(BEN, "").await,
+        sale.receipts(HOST, "&paddle=3").await,
+        sale.receipts(HOST, "&paddle=4").await,
+    ];
     grid.stop().await;
 
     let (files, other_lot) = (read_folder(&out), read_folder(&folder.join("map")));
@@ -448,4 +447,11 @@ async fn a_disputed_lot_is_exported_and_verified_offline() {
     let included = included.expect("Python is installed");
     assert!(included.status.success(), "{included:?}");
     tampering_is_found(&files, &other_lot, &key);
+    let keys = [&key, text(&receipt_keys["keys"][0]["key"])];
+    each_receipt_is_explained(&files, keys, &receipts);
+    let (code, printed) = verify_receipts(&other_lot, keys, notes_in(&receipts[0]).as_bytes());
+    assert!(
+        code == Some(3) && printed.contains("export that lot"),
+        "{printed}"
+    );
 }

@@ -3,6 +3,7 @@
 pub(crate) mod audit;
 pub(crate) mod authors;
 pub(crate) mod commands;
+pub(crate) mod dispute_folder;
 pub(crate) mod disputes;
 pub(crate) mod faults;
 pub(crate) mod loads;

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   the sale's history ─► [`selection`] ─┬─► proofs/ ─► [`timeline`] ─► timeline.txt
+//!                                        ├─► commitments.txt
 //!                                        └─► [`clip`] ─► video/
 //! ```
 
@@ -30,6 +31,7 @@ use selection::Selection;
 const README: &str = include_str!("readme.txt");
 const VERIFY_DISPUTE: &str = include_str!("../../../../../docs/audit/verify_dispute.py");
 const VERIFY_PROOF: &str = include_str!("../../../../../docs/audit/verify_proof.py");
+const VERIFY_RECEIPTS: &str = include_str!("../../../../../docs/audit/verify_receipts.py");
 const CHECKSUMS: &str = "SHA256SUMS";
 
 /// `grid audit dispute`
@@ -94,14 +96,16 @@ pub(crate) async fn run(context: &Context, args: &DisputeArgs) -> anyhow::Result
         let folder = recordings.display();
         tracing::warn!("segments are missing from {folder}; --recordings names another folder");
     }
+    let seal = seal_note(&selection);
     let document = json!({
         "out": args.out, "sale_id": args.sale_id, "lot": lot, "label": selection.about.label,
         "proofs": proofs.len(), "segments": clip.files.len(), "video_notes": clip.notes, "fingerprint": fingerprint,
+        "seal_note": seal,
     });
     context.output.result(&document, || {
         format!(
-            "{out} has {}: {} proofs and {} video segments.\n{}\nIts fingerprint is {fingerprint}.\nRead README.txt before \
-             you share the folder. Verify it with: python3 {out}/verify_dispute.py {out} PUBLIC_KEY",
+            "{out} has {}: {} proofs and {} video segments.\n{seal}\n{}\nIts fingerprint is {fingerprint}.\nRead README.txt \
+             before you share the folder. Verify it with: python3 {out}/verify_dispute.py {out} PUBLIC_KEY",
             selection.subject(),
             proofs.len(),
             clip.files.len(),
@@ -109,6 +113,22 @@ pub(crate) async fn run(context: &Context, args: &DisputeArgs) -> anyhow::Result
             out = args.out.display(),
         )
     })
+}
+
+fn seal_note(selection: &Selection) -> String {
+    match &selection.sealed {
+        Some(sealed) if sealed.commitments.len() as u64 == sealed.size => {
+            format!("The folder has the seal over all {} bids.", sealed.size)
+        }
+        Some(sealed) => format!(
+            "The database has only {} of the {} sealed bids, so the folder will fail its check. The call lot_seal has them all.",
+            sealed.commitments.len(),
+            sealed.size
+        ),
+        None if selection.has_receipts => "The lot has no result yet, and so no seal.".to_owned(),
+        None => "The lot has no seal, because its sale was created before there were receipts."
+            .to_owned(),
+    }
 }
 
 async fn prove_all(
@@ -139,13 +159,19 @@ fn write(
     let clip = Clip::copy(selection, recordings, out)?;
     let readme = README
         .replace("{video}", &clip.notes.join("\n"))
+        .replace("{seal}", &seal_note(selection))
         .replace("{subject}", &selection.subject());
     let mut texts = vec![
         ("README.txt".to_owned(), readme),
         ("timeline.txt".to_owned(), timeline::text(proofs)?),
         ("verify_dispute.py".to_owned(), VERIFY_DISPUTE.to_owned()),
         ("verify_proof.py".to_owned(), VERIFY_PROOF.to_owned()),
+        ("verify_receipts.py".to_owned(), VERIFY_RECEIPTS.to_owned()),
     ];
+    if let Some(sealed) = &selection.sealed {
+        let lines = sealed.commitments.iter().map(|it| hex::encode(it.0) + "\n");
+        texts.push(("commitments.txt".to_owned(), lines.collect()));
+    }
     for proof in proofs {
         let proven = &proof.fact;
         let name = format!(

@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 
 use app_rules::auctions::saleroom::{
     Change, CorrectionKind, LivePhase, LotEvent, LotState, LotStep, NewLot, PaddleKind, Recording,
-    label_key,
+    TreeHash, label_key,
 };
 use cli_shared::failure::Failure;
 use data_pump::history::HistoryError;
@@ -48,6 +48,18 @@ pub(super) struct Selection {
     pub(super) spans: Vec<Span>,
     /// The logged segments of the clip, in log order.
     pub(super) segments: Vec<Recording>,
+    /// Whether the lot's sale has receipts and seals.
+    pub(super) has_receipts: bool,
+    /// `None` without a seal.
+    pub(super) sealed: Option<SealedBids>,
+}
+
+/// The commitments of a lot's latest seal. Its root covers them, so they need no proofs.
+#[derive(Debug)]
+pub(super) struct SealedBids {
+    /// Fewer than `size` if the database has lost some.
+    pub(super) commitments: Vec<TreeHash>,
+    pub(super) size: u64,
 }
 
 struct LoggedChange {
@@ -148,6 +160,24 @@ fn spans(history: &[LoggedChange], latest: Timestamp) -> Vec<Span> {
     spans
 }
 
+fn sealed_bids(history: &[LoggedChange]) -> Option<SealedBids> {
+    let (mut commitments, mut latest) = (Vec::new(), None);
+    for logged in history {
+        match &logged.change {
+            Change::Committed(batch) if batch.first <= commitments.len() as u64 => {
+                commitments.truncate(batch.first as usize);
+                commitments.extend(&batch.commitments);
+            }
+            Change::Sealed(seal) => latest = Some(seal.size),
+            _ => {}
+        }
+    }
+    // Later commitments belong to a reopened lot.
+    let size = latest?;
+    commitments.truncate(size as usize);
+    Some(SealedBids { commitments, size })
+}
+
 impl Selection {
     /// `paddles` are those whose registrations the operator has chosen to reveal.
     pub(super) async fn read(
@@ -161,6 +191,8 @@ impl Selection {
             Change::Step(step) => step.now.lot == lot,
             Change::Clerk(acted) => acted.lot == Some(lot),
             Change::LiveBid(bid) => bid.lot == lot,
+            Change::Committed(batch) => batch.lot == lot,
+            Change::Sealed(seal) => seal.lot == lot,
             Change::Paddle(it) => it.kind == PaddleKind::Room || paddles.contains(&it.paddle),
             Change::Ring(ring) => ring.notices.late_bid.is_none_or(|late| late.lot == lot),
             Change::Recorded(_) => true,
@@ -171,7 +203,7 @@ impl Selection {
             _ => false,
         };
         let (mut history, latest) = read_sale(url, sale_id, is_candidate).await?;
-        let spans = spans(&history, latest);
+        let (spans, sealed) = (spans(&history, latest), sealed_bids(&history));
         let is_near = |ring, from, to| spans.iter().any(|span| span.is_near(ring, from, to));
         let bidders: BTreeSet<u32> = steps(&history).filter_map(|(_, it)| it.paddle).collect();
         let sold = steps(&history).filter(|(_, it)| it.now.state == LotState::Sold);
@@ -187,26 +219,29 @@ impl Selection {
                 message.is_some_and(|message| message.at.0 == *at) && is_near(ring.ring, *at, *at)
             }
             Change::Recorded(it) => is_near(it.ring, it.started_at.0, it.ended_at.0),
+            Change::Committed(_) => false,
             _ => true,
         });
         let places = history.iter().map(|logged| logged.place).collect();
-        let (mut about, mut segments, mut unknown) = (None, Vec::new(), paddles.to_vec());
+        let (mut entry, mut segments, mut unknown) = (None, Vec::new(), paddles.to_vec());
         for logged in history {
             match logged.change {
-                Change::Listed(listed) => about = Some(listed.about),
+                Change::Listed(listed) => entry = Some(listed),
                 Change::Recorded(segment) => segments.push(*segment),
                 Change::Paddle(known) => unknown.retain(|paddle| *paddle != known.paddle),
                 _ => {}
             }
         }
-        let about = about.ok_or_else(|| no_lot(&lot.to_string()))?;
+        let entry = entry.ok_or_else(|| no_lot(&lot.to_string()))?;
         if let Some(paddle) = unknown.first() {
             return Err(not_found(&format!("the sale has no paddle {paddle}")));
         }
         Ok(Self {
             sale_id,
             lot,
-            about,
+            has_receipts: entry.has_receipts,
+            about: entry.about,
+            sealed,
             places,
             spans,
             segments,

@@ -77,8 +77,18 @@ const CORRECTION: &[Phrase] = &[
     (", reason {text}", "/Corrected/reason"),
     ("; user {}", "/Corrected/by"),
 ];
-const PHRASES: [&[Phrase]; 9] = [
-    CORRECTION, LISTED, OPENED, STEP, ONLINE_BID, CLERK, PADDLE, MESSAGE, SEGMENT,
+const SEAL: &[Phrase] = &[
+    ("seal {}", "/Sealed/number"),
+    (" of step {}", "/Sealed/step"),
+    (": the lot is {}", "/Sealed/state"),
+    (" to paddle {}", "/Sealed/winner"),
+    (" at {}", "/Sealed/price"),
+    ("; bids: {}", "/Sealed/size"),
+    (", of which public: {}", "/Sealed/public_bids"),
+    (", root {}", "/Sealed/root"),
+];
+const PHRASES: [&[Phrase]; 10] = [
+    CORRECTION, LISTED, OPENED, STEP, ONLINE_BID, CLERK, PADDLE, MESSAGE, SEGMENT, SEAL,
 ];
 
 fn value_text(value: &Value) -> String {
