@@ -6,6 +6,7 @@ import { language, t } from "../common/language.js";
 import { earlierNumbers } from "./numbers.js";
 import { emptyPocket } from "../ticketing/shop/pocket.js";
 import { keepBuyer, offerCode, readPerson, showBuyer } from "./buyer.js";
+import { forgetReceipts } from "../auctions/receipts.js";
 import { forgetTexts } from "../common/storage.js";
 import { Thread } from "../desk/thread.js";
 import { when } from "../common/times.js";
@@ -132,6 +133,7 @@ async function forget() {
   try {
     await grid.call("forget_person", {});
     forgetTexts();
+    await forgetReceipts();
     emptyPocket();
     rename("");
     at("buyer-name").value = "";

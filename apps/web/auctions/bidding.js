@@ -1,8 +1,9 @@
 /** The rules of bidding that a lot's page and the lists share. */
-/** @import { LotBidTaken, LotNow, Money, NewLot, OwnSale } from "../../../client/npm/calls.js" */
+/** @import { LotBidTaken, LotNow, Money, NewLot, OwnSale, SaleHead } from "../../../client/npm/calls.js" */
 import { t } from "../common/language.js";
 import { digitsOf, minorOf, show as money, toText } from "../common/money.js";
 import { grid } from "../common/page.js";
+import { keepReceipt } from "./receipts.js";
 
 /** A bid of this many times the minimum and the estimate may have a misplaced zero or comma. */
 const FAR_ABOVE_TIMES = 5n;
@@ -29,10 +30,14 @@ export function typoWarning(bid, least, about) {
   return minor(bid) >= usual * FAR_ABOVE_TIMES ? t("{money} is far above the minimum bid and the estimate. Please check the amount.", { money: money(bid) }) : "";
 }
 
-/** @param {string} saleId @param {number} lot @param {Money} bid @param {boolean} isMaximum */
-export async function placeBid(saleId, lot, bid, isMaximum) {
-  const request = { sale_id: saleId, lot, ...(isMaximum ? { maximum: bid } : { amount: bid }) };
-  return grid.call("bid_on_lot", request);
+/** The fields that name a bid's sale. During an upgrade, an older gateway would reject `receipt`. @param {SaleHead} sale */
+export const bidFields = ({ sale_id, has_receipts: hasReceipts }) => ({ sale_id, ...(hasReceipts ? { receipt: true } : {}) });
+
+/** @param {SaleHead} sale @param {number} lot @param {Money} bid @param {boolean} isMaximum */
+export async function placeBid(sale, lot, bid, isMaximum) {
+  const taken = await grid.call("bid_on_lot", { ...bidFields(sale), lot, ...(isMaximum ? { maximum: bid } : { amount: bid }) });
+  await keepReceipt(taken);
+  return taken;
 }
 
 /** @param {LotBidTaken} taken @param {Money} bid @param {boolean} isMaximum */

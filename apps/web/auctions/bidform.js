@@ -1,5 +1,5 @@
 /** The form that places or withdraws a bid on a lot, with its total cost and its confirmation step. */
-/** @import { LotCost, LotNow, Money, NewLot } from "../../../client/npm/calls.js" */
+/** @import { LotCost, LotNow, Money, NewLot, SaleHead } from "../../../client/npm/calls.js" */
 /** @import { LiveSale } from "./livesale.js" */
 /** @import { PaddleCard } from "./paddle.js" */
 import { bidResultText, leastBid, minor, placeBid, typoWarning } from "./bidding.js";
@@ -223,7 +223,7 @@ export class BidForm {
   /** @param {number} lot @param {Money} bid @param {boolean} isMaximum */
   async bid(lot, bid, isMaximum) {
     const { sale } = this;
-    const taken = await placeBid(sale.id, lot, bid, isMaximum);
+    const taken = await placeBid(/** @type {SaleHead} */ (sale.head), lot, bid, isMaximum);
     this.isTyped = false;
     store(tab, TYPED_AS, null);
     at("offer-amount").blur();

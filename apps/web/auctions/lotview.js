@@ -14,6 +14,7 @@ import { estimateOf, isCalled, isUnfinished, stateBadge, URGENT_MS } from "./lot
 import { silentRow, standingText, stepRow, whyText } from "./lotwords.js";
 import { show as money } from "../common/money.js";
 import { announce, at, Countdown, duration, grid, make, setTitle, show, spokenDuration } from "../common/page.js";
+import { LotReceipts } from "./receiptcheck.js";
 import { rereading } from "../common/rereading.js";
 import { ownTermsText } from "./saleterms.js";
 import { exactly, moment } from "../common/times.js";
@@ -40,6 +41,7 @@ export class LotView {
     this.page = null;
     this.isWaitingToOpen = false;
     this.form = new BidForm(sale, paddle);
+    this.receipts = new LotReceipts(sale);
     this.clock = new Countdown({ tick: (leftMs) => this.showClock(leftMs), speak: (leftMs) => announce(t("{time} left", { time: spokenDuration(leftMs) })) });
     this.readSoon = rereading(() => this.read(), sale.onError, READ_PAUSE_MS);
     this.isFormSeen = false;
@@ -129,6 +131,7 @@ export class LotView {
     show(at("silent-part"), Boolean(page.silent_bids?.length));
     this.form.show(about, now, now.state === "open" && !this.isWaitingToOpen && !isCalled(now));
     this.showLiveLink(now);
+    this.receipts.show(about.label, now);
     this.showBar();
   }
 

@@ -12,6 +12,7 @@ import { show as money } from "../common/money.js";
 import { paddleWords } from "./paddlewords.js";
 import { at, grid, make, onOld, show, watchOwn } from "../common/page.js";
 import { offerBids } from "./quickbid.js";
+import { SaleReceipts } from "./receiptcheck.js";
 import { rereading } from "../common/rereading.js";
 import { showSecondOffers } from "./secondoffers.js";
 import { row } from "./standings.js";
@@ -53,7 +54,8 @@ class Part {
       this.show();
     };
     this.more = make("button", { type: "button", class: "quiet", click }, t("More lots"));
-    this.element = make("section", {}, make("h2", {}, this.link), this.words, this.cards.list, this.more);
+    this.receipts = new SaleReceipts(sale, make("p", { hidden: true }));
+    this.element = make("section", {}, make("h2", {}, this.link), this.words, make("div", { role: "status" }, this.receipts.element), this.cards.list, this.more);
   }
 
   show() {
@@ -72,6 +74,7 @@ class Part {
     this.words.textContent = paddle === undefined ? "" : [`${t("Your paddle: {number}", { number: paddle })}.`, ...paddleWords(own)].join(" ");
     this.cards.show(lots.slice(0, this.lotsMax));
     offerBids(this.cards, { onBid: sale.readOwn }, !opensLater(own.sale));
+    this.receipts.show();
     show(this.more, lots.length > this.lotsMax);
     show(this.element, lots.length > 0 || paddle !== undefined);
   }

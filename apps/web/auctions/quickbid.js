@@ -70,7 +70,7 @@ async function askBid(own, lot) {
       await showCost(bid);
       throw new Said(`${typo} ${t("No bid was placed yet. Check the total, then confirm.")}`.trim());
     }
-    result = bidResultText(await placeBid(sale_id, now.lot, bid, isMaximum), bid, isMaximum);
+    result = bidResultText(await placeBid(own.sale, now.lot, bid, isMaximum), bid, isMaximum);
     // Watching brings a reminder before the lot closes. The bid is valid without it.
     await grid.call("watch_lot", { sale_id, lot: now.lot }).catch(() => {});
   };

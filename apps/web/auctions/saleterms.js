@@ -3,7 +3,7 @@
 import { isNothing, percentText } from "./costs.js";
 import { t } from "../common/language.js";
 import { show as money } from "../common/money.js";
-import { at, make } from "../common/page.js";
+import { at, failureText, grid, make } from "../common/page.js";
 import { exactly, when } from "../common/times.js";
 
 /** The taxes of a lot that has none of its own. @param {SaleTerms} terms */
@@ -100,6 +100,18 @@ function promoterLines({ terms: { promoter, promoter_weights: weights = [] }, pr
   ];
 }
 
+/** The key is read when a visitor opens the conditions, which most watchers never do. @param {SaleHead} sale */
+function receiptLines({ has_receipts: hasReceipts }) {
+  if (!hasReceipts) {
+    return [];
+  }
+  const [key, part] = [make("code", { id: "receipt-key" }), at("terms-part")];
+  const read = () => part.open && grid.call("receipt_keys", undefined).then(({ keys }) => keys[0].key, failureText).then((text) => (key.textContent = text));
+  part.ontoggle = read;
+  void read();
+  return [t("Each accepted bid gets a signed receipt, and each result is sealed over all bids. This key verifies both:"), key];
+}
+
 let shownAs = "";
 
 /** @param {SaleHead} sale @param {boolean} hasLiveLots */
@@ -120,6 +132,7 @@ export function showTerms(sale, hasLiveLots) {
     [terms.deposit ? t("Deposit") : t("Registration"), [terms.deposit ? money(terms.deposit) : "", depositText(terms)]],
     [t("Payment"), [t("After the sale you are invoiced for your lots. Payment period: {time}.", { time: exactly(terms.pay_s ?? 0) }), terms.bank ? t("You can pay online or by bank transfer.") : ""]],
     [t("Promoter"), promoterLines(sale)],
+    [t("Receipts"), receiptLines(sale)],
     [t("Auction house"), [terms.issuer.name, terms.issuer.address, terms.issuer.tax_id ? t("VAT number: {number}", { number: terms.issuer.tax_id }) : ""]],
   ];
   const said = parts.filter(([, lines]) => lines.some(Boolean));

@@ -9,8 +9,8 @@ const UNRESOLVED_MAX = 200;
 
 /** The pages' calls and posts that change nothing. */
 const QUERIES = new Set([
-  "archived_requests", "catalogue", "desk", "find_lots", "hold_prices", "invoice", "lot", "lot_cost", "my_sale", "orders", "person", "rates", "request",
-  "requests", "rings", "sale_paddles", "signals", "video", "wallets", "/v1/halls/read", "/v1/saleroom/read-lots", "/v1/shows/find-staff",
+  "archived_requests", "catalogue", "desk", "find_lots", "hold_prices", "invoice", "lot", "lot_cost", "lot_receipts", "lot_seal", "my_sale", "orders", "person",
+  "rates", "receipt_keys", "request", "requests", "rings", "sale_paddles", "signals", "video", "wallets", "/v1/halls/read", "/v1/saleroom/read-lots", "/v1/shows/find-staff",
 ]);
 /** These set a value, so they are safe to run twice. With an old key they would be skipped, although the value may have changed since. */
 const SETTERS = /^(set_\w+|assign|be_present|choose_prices|follow|give_consent|look_again|mark_read|watch_lot)$|\/((person|desk|hosts)\/set|roles|push|receivers|rate|pause|resume)$/;

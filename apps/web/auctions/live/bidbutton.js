@@ -1,15 +1,17 @@
 /** The bidder's one button, with the total cost of the bid that it places. */
 /**
- * @import { LiveBidOutcome, LotNow, Money } from "../../../../client/npm/calls.js"
+ * @import { LiveBidOutcome, LotNow, Money, SaleHead } from "../../../../client/npm/calls.js"
  * @import { PaddleCard } from "../paddle.js"
  * @import { Ring } from "./ring.js"
  * @typedef {{lot: number, step: number, amount: Money}} Offer
  */
+import { bidFields } from "../bidding.js";
 import { isNothing } from "../costs.js";
 import { t } from "../../common/language.js";
 import { write } from "../../common/livetext.js";
 import { show as money } from "../../common/money.js";
 import { at, failureText, grid, isOutcomeUnknown, say } from "../../common/page.js";
+import { keepReceipt } from "../receipts.js";
 import { rereading } from "../../common/rereading.js";
 import { writeAmount } from "./ringboard.js";
 
@@ -140,7 +142,9 @@ export class BidButton {
   async send(offer) {
     const { sale } = this.ring;
     try {
-      const { outcome, is_leading: isLeading, now } = await grid.call("bid_live", { sale_id: sale.id, ...offer }, { deadlineMs: DEADLINE_MS });
+      const reply = await grid.call("bid_live", { ...bidFields(/** @type {SaleHead} */ (sale.head)), ...offer }, { deadlineMs: DEADLINE_MS });
+      await keepReceipt(reply);
+      const { outcome, is_leading: isLeading, now } = reply;
       sale.take(now);
       return outcome === "accepted" && !isLeading ? t("Outbid at once by an earlier maximum bid.") : OUTCOMES[outcome];
     } catch (error) {

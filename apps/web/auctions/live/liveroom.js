@@ -12,6 +12,7 @@ import { show as money } from "../../common/money.js";
 import { PaddleCard } from "../paddle.js";
 import { at, grid, make, show, startPage, watchOwn } from "../../common/page.js";
 import { Player } from "./player.js";
+import { SaleReceipts } from "../receiptcheck.js";
 import { Ring } from "./ring.js";
 import { RingBoard, showPhoto } from "./ringboard.js";
 import { startText } from "./ringwords.js";
@@ -29,6 +30,7 @@ const { sale } = ring;
 const board = new RingBoard(ring);
 const paddle = new PaddleCard(sale);
 const button = new BidButton(ring, paddle);
+const receipts = new SaleReceipts(sale, at("room-counted"));
 const player = new Player(ring);
 /** The latest lot that the visitor was seen to lead. It shows "outbid" before their own bids are read again. */
 let ledLot = 0;
@@ -129,6 +131,7 @@ function showRing() {
   paddle.show();
   sale.head && showTerms(sale.head, true);
   showPurchases();
+  receipts.show();
 }
 
 function showDelay() {

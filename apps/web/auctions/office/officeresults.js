@@ -3,6 +3,7 @@
  * @import { LotBidTaken, SalePaddles, SoldLot } from "../../../../client/npm/calls.js"
  * @import { Office } from "./office.js"
  */
+import { bidFields } from "../bidding.js";
 import { BillingFields } from "../../payments/billing.js";
 import { moneyField, textField, wholeField } from "../../common/fields.js";
 import { PADDLE_NUMBER_MAX } from "./floorbidder.js";
@@ -12,6 +13,7 @@ import { send } from "./officecalls.js";
 import { ask } from "../../common/ownpage.js";
 import { at, codeOf, make, Said, say, show } from "../../common/page.js";
 import { askFirst } from "../../common/question.js";
+import { saveNotes } from "../receipts.js";
 
 /** @param {SoldLot} row */
 export const lotName = ({ lot }) => `${t("Lot {label}", { label: lot.label })} · ${lot.title}`;
@@ -62,13 +64,15 @@ export function askWrittenBid(office, row) {
   const maximum = moneyField("maximum", t("Amount in {currency}", { currency: office.unit().currency }), undefined, office.unit);
   const deed = async () => {
     /** @type {LotBidTaken} */
-    const taken = await form.submit("/v1/saleroom/enter-written-bid", { maximum: maximum.needed() }).catch((error) => {
+    const taken = await form.submit("/v1/saleroom/enter-written-bid", { maximum: maximum.needed(), ...bidFields(office.sale()) }).catch((error) => {
       throw codeOf(error) === "below_ask" ? maximum.refuse(t("The bid must be at least {money}.", { money: money(error.data.ask) })) : error;
     });
     const values = { money: money(maximum.needed()) };
     const outcome = taken.is_leading ? t("The written bid of {money} leads.", values) : t("The written bid of {money} is already outbid.", values);
     const parts = [`${lotName(row)}:`, outcome, taken.is_limited && t("The bidder's limit covers only part of it.")];
     say(at("office-registered"), taken.is_leading && !taken.is_limited ? "good" : "info", parts.filter(Boolean).join(" "));
+    const { receipt } = taken;
+    receipt && at("office-registered").append(" ", make("button", { type: "button", class: "quiet", click: () => saveNotes([receipt], row.lot.label) }, t("Download the receipt for the bidder")));
   };
   const text = row.lot.closing === "silent" ? "" : t("The amount is a secret maximum. The staff cannot read it later, so keep the bidder's form.");
   return askFirst({ title: lotName(row), text, parts: [...form.parts, maximum.element], yes: t("Enter a written bid"), deed });

@@ -8,8 +8,8 @@
  */
 /** @import { Page, QueueEntry, WaitingRoom } from "../../../../client/npm/spacegrid.js" */
 import { t } from "../../common/language.js";
-import { bytesOf, scoreOf } from "./queueposition.js";
-import { sha256 } from "./sha256.js";
+import { scoreOf } from "./queueposition.js";
+import { bytesOf, sha256 } from "../../common/sha256.js";
 
 const ROWS_A_PAGE = 1_000;
 

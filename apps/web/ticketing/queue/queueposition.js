@@ -1,13 +1,11 @@
 /** Computes a visitor's rank, position and wait from the room's marker, which is the same for all visitors. */
 /** @import { QueueMarker } from "../../../../client/npm/calls.js" */
-import { sha256 } from "./sha256.js";
+import { bytesOf, sha256 } from "../../common/sha256.js";
 
 const CHUNK_RANKS = 256;
 /** A phone hashes this many entries in about a second. In a larger draw, the page asks for its rank. */
 export const DRAW_COMPUTED_MAX = 50_000;
 const SCORE_LABEL = new TextEncoder().encode("spacegrid room score");
-
-export const bytesOf = (/** @type {string} */ digits) => Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16));
 
 /** An entry's score in the draw. The lowest is admitted first. @param {Uint8Array} seed @param {number} number */
 export const scoreOf = (seed, number) => sha256(SCORE_LABEL, seed, Uint8Array.of(number >>> 24, number >>> 16, number >>> 8, number));

@@ -4,4 +4,5 @@ pub(crate) mod bidding;
 mod clerk;
 mod live;
 pub(crate) mod office;
+mod receipts;
 pub(crate) mod saleroom;

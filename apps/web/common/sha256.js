@@ -69,3 +69,6 @@ export function sha256(...parts) {
   state.forEach((word, i) => digest.setInt32(4 * i, word));
   return new Uint8Array(digest.buffer);
 }
+
+/** The bytes of a hash in hexadecimal digits. @param {string} digits */
+export const bytesOf = (digits) => Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16));
