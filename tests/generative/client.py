@@ -54,8 +54,9 @@ class Client:
         """Fills in the outcome. Tries `nodes` in turn, with one idempotency key."""
         label = exchange.by.label if exchange.by else "nobody"
         target, body = encode(exchange, zlib.crc32(exchange.label.encode()))
+        exchange.key = exchange.key or uuid.uuid4().hex
         headers = {
-            "Idempotency-Key": uuid.uuid4().hex,
+            "Idempotency-Key": exchange.key,
             "X-Forwarded-For": f"198.51.100.{zlib.crc32(label.encode()) % 8}",
         }
         if exchange.token:

@@ -15,7 +15,7 @@ from random import Random
 
 from scale_cluster import FOUNDERS, Failed
 
-from .auditor import deadlines, money, owners, records, sessions, upkeep
+from .auditor import deadlines, money, owners, receipts, records, sessions, upkeep
 from .client import Client
 from .excluded import EXCLUDED
 from .features import (
@@ -157,6 +157,7 @@ def audit(run: Run, is_final: bool) -> None:
         checks += [upkeep.check_doctor, operators.heal, restores.release, upkeep.check_backups, records.settle]
         checks += [money.check_providers, records.check_sql]
         checks += [money.check_tills, records.check_journal, owners.check_seats, sessions.check_dead_tokens]
+        checks += [receipts.check_receipts]
     for check in checks:
         try:
             check(run)

@@ -79,6 +79,8 @@ class Exchange:
     attempts: int = 0
     node: int = 0
     token: str = ""
+    # The idempotency key; a new one if it is empty.
+    key: str = ""
 
     @property
     def is_ok(self) -> bool:
@@ -129,6 +131,8 @@ class Books:
     acts: list[tuple[str, str]] = field(default_factory=list)
     # By key: the value or `None`, and when it expires.
     entries: dict[str, tuple[Any, float]] = field(default_factory=dict)
+    # The texts of the bids' receipts.
+    receipts: set[str] = field(default_factory=set)
     # The calls that had a request with an unknown outcome.
     unsure: set[str] = field(default_factory=set)
 
@@ -146,6 +150,8 @@ class Memory:
     claims: defaultdict[str, dict[str, Decimal]] = field(default_factory=lambda: defaultdict(dict))
     # Every ticket that a user has seen, by its code.
     tickets: dict[str, Any] = field(default_factory=dict)
+    # Every receipt that a user has seen, by its text.
+    receipts: dict[str, str] = field(default_factory=dict)
     # The texts of rejected requests, with their calls.
     rejected_texts: dict[str, str] = field(default_factory=dict)
     # The payments that the reconciliation has shown to the operator.

@@ -123,7 +123,7 @@ def repeat_a_lost_request(step: Step) -> str:
         [one for one in waiting if one.call.name in LIKELY_REPEATS] or (step.chance(0.2) and waiting) or []
     )
     lost.scene["repeated at"] = site
-    again = run.send(replace(lost, repeats=lost.label, attempts=0, token=""))
+    again = run.send(replace(lost, repeats=lost.label, attempts=0, token="", key=""))
     if again.is_ok:
         run.memory.recent.append(again)
     return f"{lost.call.name} of step {lost.label} is repeated: {again.status} {again.code}"

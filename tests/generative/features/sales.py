@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
@@ -13,6 +14,9 @@ from .basics import remember
 from .tickets import upload
 
 SALES = Feature("sales")
+SECRET_CENTS = Decimal("0.37")
+# The grid remembers an idempotency key for ten minutes.
+RETRY_WITHIN_S = 500
 
 
 def about(step: Step, sale: Thing) -> Fields:
@@ -59,6 +63,10 @@ def with_paddle(subject: Subject, has_user: bool = False) -> Subject:
 
 def next_amount(step: Step, now: Any, start: Any) -> Fields:
     return euros(Decimal(now.get("ask", start)["amount"]) + step.one_of(0, 0, 50))
+
+
+def ask_for_receipt(step: Step, scene: Fields) -> Fields:
+    return {"receipt": True if scene["head"].get("has_receipts") and step.chance(0.8) else None}
 
 
 def terms(step: Step) -> Fields:
@@ -108,12 +116,15 @@ def with_lots(_: Step, scene: Fields) -> Fields:
 def a_bid(step: Step, scene: Fields) -> Fields:
     line = scene["line"]
     name = {"live": "maximum", "silent": "amount"}.get(line["closing"], step.one_of("amount", "maximum"))
-    return {name: next_amount(step, line["now"], line["start"])}
+    if name == "maximum" and line["now"].get("leader") == scene["paddle"]:
+        # The auditor searches SQL for such an amount.
+        return {name: euros(step.random.randrange(1000, 9999) + SECRET_CENTS), **ask_for_receipt(step, scene)}
+    return {name: next_amount(step, line["now"], line["start"]), **ask_for_receipt(step, scene)}
 
 
 @SALES.call("enter_written_bid", by="staff", subject=with_paddle(a_lot("open")))
 def a_written_bid(step: Step, scene: Fields) -> Fields:
-    return {"maximum": next_amount(step, scene["line"]["now"], scene["line"]["start"])}
+    return {"maximum": next_amount(step, scene["line"]["now"], scene["line"]["start"]), **ask_for_receipt(step, scene)}
 
 
 @SALES.call("withdraw_lot_bid", by="staff", subject=a_lot("open"), weight=0.7)
@@ -132,6 +143,8 @@ def a_ring(step: Step) -> Fields:
 def the_clerks_action(step: Step, scene: Fields) -> Fields:
     now = scene["now"]
     if now.get("live", {}).get("phase", "closed") in ("closed", "waiting"):
+        if now.get("state") in ("sold", "passed") and step.chance(0.2):
+            return {"action": step.one_of("reopen", "undo"), "reason": None}
         if not scene["status"]["waiting"] and step.chance(0.9):
             raise NotReady
         return {"action": "open" if scene["status"]["waiting"] else step.one_of("end_sale", "reopen"), "reason": None}
@@ -145,10 +158,31 @@ def the_clerks_action(step: Step, scene: Fields) -> Fields:
 
 
 @SALES.call("bid_live", by="holder", subject=with_paddle(a_ring, has_user=True), weight=5)
-def the_ask(_: Step, scene: Fields) -> Fields:
+def the_ask(step: Step, scene: Fields) -> Fields:
     if scene["now"].get("live", {}).get("phase") not in ("open", "fair_warning"):
         raise NotReady
-    return {"amount": scene["now"]["ask"], "step": scene["now"]["step"]}
+    return {"amount": scene["now"]["ask"], "step": scene["now"]["step"], **ask_for_receipt(step, scene)}
+
+
+@after("bid_on_lot bid_live enter_written_bid")
+def remember_bid(run: Run, exchange: Exchange) -> None:
+    if "receipt" in exchange.reply and exchange.key not in run.operations.setdefault("keys of bids", set()):
+        run.operations["keys of bids"].add(exchange.key)
+        run.operations["latest bid"] = exchange, run.world.site, run.clocks.now()
+
+
+@SALES.action(weight=2)
+def retry_a_bid(step: Step) -> str:
+    """Kills and changes of keys may lie between the two attempts."""
+    run = step.run
+    first, site, sent_at = run.operations.pop("latest bid", (None, None, 0))
+    if site is not run.world.site or run.clocks.now() > sent_at + RETRY_WITHIN_S:
+        raise NotReady
+    again = run.send(replace(first, repeats=first.label, label=step.seed, attempts=0, token=""))
+    texts = [one.reply.get("receipt", "").partition("\n\n")[0] for one in (first, again) if one.is_ok]
+    if len(set(texts)) > 1:
+        run.fail("a retry gets the same receipt", f"{first.call.name} of step {first.label} got {texts}")
+    return f"{first.call.name} of step {first.label} is retried with its key: {again.status} {again.code}"
 
 
 @SALES.call("answer_second_offer", by="holder", subject=with_paddle(a_sale("open", "ended"), has_user=True), weight=4)
@@ -210,5 +244,7 @@ SALES.queries("saleroom_screen_page sale_office_page", "nobody", a_sale())
 SALES.queries("sale_paddles sale_people sale_corrections", "staff", a_sale())
 SALES.queries("my_sale", "bidder", a_sale("open", "ended"))
 SALES.queries("lot lot_cost", "nobody", lambda step: a_lot("open", "sold")(step) | {"amount": "100.00"})
-SALES.queries("list_sales find_lots archived_sales", "nobody")
+SALES.queries("lot_seal", "nobody", a_lot("open", "sold", "passed"))
+SALES.calls("lot_receipts", "holder", with_paddle(a_lot("open", "sold"), has_user=True), weight=2)
+SALES.queries("list_sales find_lots archived_sales receipt_keys", "nobody")
 SALES.queries("my_sales archived_own_sales", "bidder")

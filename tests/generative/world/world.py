@@ -42,6 +42,7 @@ allowed = ["127.0.0.1"]
 allow_http = true
 
 [pump]
+audit_root_interval_s = 3
 heed_database_clock = false
 """
 
