@@ -3,8 +3,7 @@
 //! `serde(alias)` cannot do this. The defaults contain the field's name, so the merged sources would have the section twice.
 //! Each source is therefore translated before it is merged.
 
-use figment::value::{Dict, Map, Value};
-use figment::{Error, Metadata, Profile, Provider};
+use figment::value::{Dict, Value};
 
 struct Alias {
     /// The section that contains this one, if any.
@@ -55,27 +54,9 @@ impl Alias {
     }
 }
 
-/// A source of settings whose sections are renamed to their fields.
-pub(crate) struct WithAliases<P>(pub(crate) P);
-
-impl<P: Provider> Provider for WithAliases<P> {
-    fn metadata(&self) -> Metadata {
-        self.0.metadata()
-    }
-
-    fn data(&self) -> Result<Map<Profile, Dict>, Error> {
-        let mut data = self.0.data()?;
-        for root in data.values_mut() {
-            for alias in &ALIASES {
-                alias.translate(root);
-            }
-        }
-        Ok(data)
-    }
-
-    fn profile(&self) -> Option<Profile> {
-        self.0.profile()
-    }
+/// Renames a source's sections to their fields.
+pub(crate) fn translate(root: &mut Dict) {
+    ALIASES.iter().for_each(|alias| alias.translate(root));
 }
 
 /// The key of a field, such as `signals.allowed`, as the operator wrote it. `is_written` looks a key up in the untranslated

@@ -4,12 +4,15 @@
 //! [`ClusterSettings`] must be equal on all nodes of a grid: nodes compare their [`ClusterSettings::fingerprint`] in the
 //! handshake. [`NodeSettings`], [`GatewaySettings`] and [`PumpSettings`] may differ from node to node.
 //!
+//! Those types are released. A newer setting is a [`Section`] of the crate that uses it, which takes it from the [`Sources`].
+//!
 //! This crate only reads the file, the environment and secrets. Other crates apply the settings.
 
 mod aliases;
 mod backup;
 mod branding;
 mod edge;
+mod error;
 mod export;
 mod gateway_tls;
 mod identity;
@@ -25,6 +28,7 @@ mod reloading;
 mod secret;
 mod services;
 mod settings;
+mod sources;
 mod tracing;
 mod video;
 mod wallets;
@@ -33,6 +37,7 @@ mod webhooks;
 pub use backup::BackupSettings;
 pub use branding::{BrandingSettings, Colour};
 pub use edge::EdgeSettings;
+pub use error::ConfigError;
 pub use export::ExportSettings;
 pub use gateway_tls::GatewayTlsSettings;
 pub use identity::{
@@ -40,7 +45,7 @@ pub use identity::{
     TokenAlgorithm,
 };
 pub use key_ring::KeyRing;
-pub use load::{ConfigError, ENVIRONMENT_PREFIX, is_set, load};
+pub use load::{is_set, load};
 pub use mail::MailSettings;
 pub use objectives::{ObjectiveSettings, Percent};
 pub use passes::{ApplePassSettings, GooglePassSettings, PassSettings};
@@ -54,6 +59,7 @@ pub use settings::{
     ClusterSettings, GatewaySettings, NodeSettings, PARTITIONS_MAX, Settings, WalSync,
     is_gateway_url,
 };
+pub use sources::{ENVIRONMENT_PREFIX, Section, SourceError, Sources};
 pub use tracing::TracingSettings;
 pub use video::{VideoOrigins, VideoSettings};
 pub use wallets::WalletSettings;

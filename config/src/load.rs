@@ -1,47 +1,19 @@
-//! Loads the settings from the defaults, a file and the environment. Later sources override earlier ones.
+//! Loads the settings in one call, for a program whose layers have no [sections](crate::Section) of their own.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use figment::providers::{Env, Format, Serialized, Toml};
-use figment::value::{Dict, Map, Value};
-use figment::{Figment, Metadata, Profile, Provider};
 use serde::de::DeserializeOwned;
 
-use crate::aliases::{WithAliases, key_as_configured};
+use crate::error::ConfigError;
 use crate::settings::Settings;
-use crate::tracing::TracingSettings;
-
-/// `SPACEGRID_CLUSTER__PARTITIONS=32` sets `cluster.partitions`.
-pub const ENVIRONMENT_PREFIX: &str = "SPACEGRID_";
-
-/// Prefixed variables that are not settings. They are options of the command line, or secrets: `Settings` is printed and compared.
-const IGNORED_VARIABLES: [&str; 4] = ["ca_file", "tls_server_name", "admin_token", "token"];
-
-/// An unusable configuration, which the operator must correct.
-#[derive(Debug, thiserror::Error)]
-pub enum ConfigError {
-    /// The configuration file does not exist.
-    #[error("there is no configuration file {}", .0.display())]
-    Missing(PathBuf),
-    /// The file or a variable has invalid syntax, an unknown key or a value of the wrong type.
-    #[error("the configuration is wrong: {0}")]
-    Unreadable(#[source] Box<figment::Error>),
-    /// A value is out of bounds.
-    #[error("{setting} must be {rule}")]
-    Invalid {
-        /// The setting's key.
-        setting: String,
-        /// The rule that the value breaks.
-        rule: String,
-    },
-}
+use crate::sources::Sources;
 
 /// Reads the settings: defaults, then `file` (TOML) if given, then the environment.
 ///
 /// # Errors
 /// See [`ConfigError`].
 pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
-    load_except(file, &[])
+    Ok(Sources::read(file)?.rest()?)
 }
 
 impl Settings {
@@ -56,117 +28,16 @@ impl Settings {
         file: Option<&Path>,
         keys: &[&str],
     ) -> Result<(Self, T), ConfigError> {
-        let settings = load_except(file, keys)?;
-        let own = with_sources(Figment::new(), file, Keys::Only(keys))
-            .extract()
-            .map_err(|error| unreadable(file, error))?;
-        Ok((settings, own))
+        let mut sources = Sources::read(file)?;
+        let own = sources.take_nested(keys)?;
+        Ok((sources.rest()?, own))
     }
-}
-
-fn load_except(file: Option<&Path>, keys: &[&str]) -> Result<Settings, ConfigError> {
-    if let Some(path) = file.filter(|path| !path.is_file()) {
-        return Err(ConfigError::Missing(path.to_owned()));
-    }
-    let defaults = Figment::from(Serialized::defaults(Settings {
-        tracing: TracingSettings::from_environment(),
-        ..Settings::default()
-    }));
-    let mut settings: Settings = with_sources(defaults, file, Keys::Except(keys))
-        .extract()
-        .map_err(|error| unreadable(file, error))?;
-    settings.validate().map_err(|mut error| {
-        if let ConfigError::Invalid { setting, .. } = &mut error {
-            *setting = written_key(file, setting);
-        }
-        error
-    })?;
-    settings.gateway.wallets = settings.wallets;
-    settings.gateway.tracing = settings.tracing.clone();
-    settings.gateway.video = settings.video.origins();
-    Ok(settings)
-}
-
-fn unreadable(file: Option<&Path>, mut error: figment::Error) -> ConfigError {
-    let key = written_key(file, &error.path.join("."));
-    if key != error.path.join(".") {
-        error.path = key.split('.').map(str::to_owned).collect();
-    }
-    ConfigError::Unreadable(Box::new(error))
 }
 
 /// Whether `file` or the environment sets a key such as `cluster.replicas`, even to its default value.
 #[must_use]
 pub fn is_set(file: Option<&Path>, key: &str) -> bool {
-    with_sources(Figment::new(), file, Keys::Except(&[])).contains(key)
-}
-
-fn with_sources(mut figment: Figment, file: Option<&Path>, keys: Keys<'_>) -> Figment {
-    if let Some(path) = file {
-        figment = figment.merge(Filtered(WithAliases(Toml::file(path).search(false)), keys));
-    }
-    figment.merge(Filtered(WithAliases(environment()), keys))
-}
-
-/// A selection of dotted keys, each with everything below it.
-#[derive(Clone, Copy)]
-enum Keys<'a> {
-    Only(&'a [&'a str]),
-    Except(&'a [&'a str]),
-}
-
-impl Keys<'_> {
-    fn retain_in(self, section: &mut Dict, prefix: &str) {
-        let (Self::Only(listed) | Self::Except(listed)) = self;
-        let keeps_listed = matches!(self, Self::Only(_));
-        section.retain(|name, value| {
-            let key = format!("{prefix}{name}");
-            match value {
-                _ if listed.contains(&key.as_str()) => keeps_listed,
-                Value::Dict(_, inner) => {
-                    self.retain_in(inner, &format!("{key}."));
-                    !keeps_listed || !inner.is_empty()
-                }
-                _ => !keeps_listed,
-            }
-        });
-    }
-}
-
-/// Each source is filtered before the merge, so that an error still names its file or variable.
-struct Filtered<'a, P>(P, Keys<'a>);
-
-impl<P: Provider> Provider for Filtered<'_, P> {
-    fn metadata(&self) -> Metadata {
-        let source = self.0.metadata();
-        // Figment puts its profile before a file's keys, and operators would search the file for it.
-        source.clone().interpolater(move |profile, path| {
-            let key = source.interpolate(profile, path);
-            key.strip_prefix("default.").unwrap_or(&key).to_owned()
-        })
-    }
-
-    fn data(&self) -> Result<Map<Profile, Dict>, figment::Error> {
-        let mut data = self.0.data()?;
-        for root in data.values_mut() {
-            self.1.retain_in(root, "");
-        }
-        Ok(data)
-    }
-}
-
-fn environment() -> Env {
-    Env::prefixed(ENVIRONMENT_PREFIX)
-        .ignore(&IGNORED_VARIABLES)
-        .split("__")
-}
-
-/// The key by which an error names a setting: the one that the operator used.
-fn written_key(file: Option<&Path>, key: &str) -> String {
-    key_as_configured(key, |key| {
-        Figment::from(environment()).contains(key)
-            || file.is_some_and(|path| Figment::from(Toml::file(path).search(false)).contains(key))
-    })
+    Sources::read(file).is_ok_and(|sources| sources.is_set(key))
 }
 
 #[cfg(test)]

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use crate::backup::BackupSettings;
 use crate::branding::BrandingSettings;
 use crate::edge::EdgeSettings;
+use crate::error::ConfigError;
 use crate::export::ExportSettings;
 use crate::gateway_tls::GatewayTlsSettings;
 use crate::identity::IdentitySettings;
-use crate::load::ConfigError;
 use crate::mail::MailSettings;
 use crate::objectives::ObjectiveSettings;
 use crate::passes::PassSettings;
@@ -397,6 +397,9 @@ pub fn is_gateway_url(text: &str) -> bool {
 }
 
 impl Settings {
+    /// The prefixes of the keys that only the applications read.
+    pub const KEYS_OF_APPS: &[&str] = &["payments.", "mail.", "video.", "gateway.passes."];
+
     /// Checks the bounds of values and the rules between settings.
     ///
     /// # Errors

@@ -22,7 +22,6 @@ use crate::application::{ApplicationFactory, Setup};
 use crate::auth::Identity;
 use crate::auth::login::Mode;
 use crate::auth::tokens::{jwks, signatures};
-use crate::auth::unit_claims::UnitClaimSettings;
 use crate::body_budget::BodyBudget;
 use crate::connection::accept::Listener;
 use crate::connection::tls::{TlsOptions, TlsTerminator};
@@ -36,6 +35,7 @@ use crate::observe::{Metrics, MetricsText, Tracer};
 use crate::pages::folder::WebFiles;
 use crate::quotas::Quotas;
 use crate::response_cache::ResponseCache;
+use crate::sections::Sections;
 use crate::shared::Shared;
 use crate::spaces::reads::EntryReads;
 use crate::tasks::Tasks;
@@ -90,8 +90,7 @@ pub struct GatewayOptions {
     pub topology: Topology,
     /// The `[gateway]` section of the settings.
     pub settings: GatewaySettings,
-    /// The claims that units' handlers get.
-    pub unit_claims: UnitClaimSettings,
+    pub sections: Sections,
     /// The secret Ed25519 key that ticket codes are signed with; the same on all gateways of a grid.
     pub ticket_key: KeyRing,
     /// How callers are authenticated.
@@ -116,7 +115,7 @@ impl Gateway {
     /// See [`GatewayError`].
     pub fn start(options: GatewayOptions) -> Result<Self, GatewayError> {
         signatures::verify_with_ring();
-        let (settings, mode, claims) = (options.settings, options.mode, options.unit_claims);
+        let (settings, mode, own) = (options.settings, options.mode, options.sections);
         let bound = open_listener(options.listener, None, &mode)?;
         let tls_listener = match options.tls {
             None => None,
@@ -157,7 +156,7 @@ impl Gateway {
         let (table, topics) = (app.calls(), app.topics());
         let kind = topics.codec().kind();
         let from_app = (app.token_issuers(), app.roles());
-        let identity = Identity::new(&mode, &settings, claims, from_app, is_loopback, &grid)?;
+        let identity = Identity::new(&mode, &settings, own, from_app, is_loopback, &grid)?;
         let metrics_token = follow_metrics_tokens(&settings)?;
         let edge = Arc::new(Edge::new(&settings, seed));
         let calls: Vec<_> = table.iter().map(|call| (call.name, call.is_flat)).collect();

@@ -12,7 +12,8 @@ use futures_util::future::BoxFuture;
 use gateway::{Failure, Gateway};
 use uuid::Uuid;
 
-use crate::accounts::captcha::{Captcha, CaptchaSettings};
+use crate::accounts::captcha::Captcha;
+use crate::sections::Sections;
 use crate::state::StateExt;
 use crate::ticketing::documents::google::EventPublisher;
 use crate::ticketing::documents::mails::{self, MailContent};
@@ -42,17 +43,19 @@ pub trait GatewayExt: Borrow<Gateway> {
         self.borrow().shared().core().origins.enable_mail();
     }
 
-    /// Requires a CAPTCHA of new guests.
+    /// Applies the API's own settings.
     ///
     /// # Errors
-    /// If a URL is unsafe, or the secret cannot be read.
-    fn set_captcha(&self, settings: &CaptchaSettings) -> std::io::Result<()> {
-        let _ = self
-            .borrow()
-            .shared()
-            .state()
-            .captcha
-            .set(Captcha::new(settings)?);
+    /// If a secret cannot be read.
+    fn configure(&self, Sections { captcha }: &Sections) -> std::io::Result<()> {
+        if let Some(settings) = captcha {
+            let _ = self
+                .borrow()
+                .shared()
+                .state()
+                .captcha
+                .set(Captcha::new(settings)?);
+        }
         Ok(())
     }
 

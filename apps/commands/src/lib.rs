@@ -19,24 +19,21 @@ mod reconcile;
 mod replay;
 mod sample;
 mod server;
-mod settings;
 mod showcase;
 mod ticketing;
 mod up;
 mod video;
 
-use std::path::Path;
-
 use clap::ArgMatches;
 use cli_platform::application::{AppCommand, CliApplication, Task};
-use cli_platform::commands::server::extension::{ServerExtension, ServerKind};
 use cli_platform::commands::up::extension::{Extension, Startup};
 use cli_platform::comparison::{ComparedCounts, Entities, Totals, Verification};
+use cli_platform::configuration::AppSections;
 use cli_platform::doctor::AppCheck;
 use cli_shared::api::Api;
 use futures_util::TryFutureExt as _;
 use gateway::calls::CallTable;
-use grid_config::{ConfigError, Settings};
+use grid_config::{SourceError, Sources};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -57,8 +54,8 @@ impl CliApplication for Apps {
         previews::preview(api, call, request)
     }
 
-    fn load_settings(&self, file: Option<&Path>) -> Result<(Settings, Value), ConfigError> {
-        settings::load(file)
+    fn take_sections(&self, sources: &mut Sources) -> Result<Box<dyn AppSections>, SourceError> {
+        Ok(Box::new(server::Sections::take(sources)?))
     }
 
     fn extend_command_line(&self, grid: clap::Command) -> clap::Command {
@@ -71,15 +68,6 @@ impl CliApplication for Apps {
 
     fn extend_up<'a>(&self, startup: Startup<'a>) -> Task<'a, Box<dyn Extension>> {
         Box::pin(up::start(startup))
-    }
-
-    fn extend_server(
-        &self,
-        kind: ServerKind,
-        settings: &Settings,
-        app_settings: &Value,
-    ) -> anyhow::Result<Box<dyn ServerExtension>> {
-        server::prepare(kind, settings, app_settings)
     }
 
     fn doctor_check(&self) -> Option<AppCheck> {

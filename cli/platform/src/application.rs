@@ -9,17 +9,17 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use futures_util::future::{LocalBoxFuture, err, ok};
 use gateway::WebFiles;
-use gateway::auth::unit_claims::{UNIT_CLAIMS_KEY, UnitClaimSettings};
 use gateway::calls::CallTable;
-use grid_config::{ConfigError, Settings};
+use grid_config::{Settings, SourceError, Sources};
 use processing_unit::NoApps;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::commands::server::extension::{ServerExtension, ServerKind};
+use crate::commands::server::extension::ServerExtension;
 use crate::commands::up::extension::{Extension, Startup};
 use crate::comparison::records::compare_records;
 use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
+use crate::configuration::{AppSections, Configuration};
 use crate::doctor::AppCheck;
 
 pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
@@ -63,13 +63,8 @@ impl Build {
         self.apps.sql().has_apps()
     }
 
-    /// Accepts the applications' settings even for a grid without them, whose nodes report that they have no effect.
-    pub(crate) fn load_settings(self, file: Option<&Path>) -> Result<(Settings, Value), Failure> {
-        let loaded = self.apps.load_settings(file).and_then(|loaded| {
-            UnitClaimSettings::read(&loaded.1)?;
-            Ok(loaded)
-        });
-        loaded.map_err(|error| Failure::Usage(error.to_string()))
+    pub(crate) fn load_settings(self, file: Option<&Path>) -> Result<Settings, Failure> {
+        Ok(Configuration::load(self.apps, file)?.settings)
     }
 
     pub(crate) fn pages(self, has_apps: bool) -> WebFiles {
@@ -104,9 +99,9 @@ pub trait CliApplication: Debug + Send + Sync {
         Box::pin(ok("cannot be undone".to_owned()))
     }
 
-    /// The checked configuration. The JSON has [`UNIT_CLAIMS_KEY`] and the applications' own keys, if set: see [`Settings::load_with`].
-    fn load_settings(&self, file: Option<&Path>) -> Result<(Settings, Value), ConfigError> {
-        Settings::load_with(file, &[UNIT_CLAIMS_KEY])
+    /// Reads the applications' own sections of the settings.
+    fn take_sections(&self, _sources: &mut Sources) -> Result<Box<dyn AppSections>, SourceError> {
+        Ok(Box::new(NoApps))
     }
 
     /// Adds subcommands, and options to the platform's subcommands.
@@ -122,16 +117,6 @@ pub trait CliApplication: Debug + Send + Sync {
     /// Starts the services that `grid up` runs beside the nodes.
     fn extend_up<'a>(&self, _startup: Startup<'a>) -> Task<'a, Box<dyn Extension>> {
         Box::pin(ok(Box::new(NoApps) as _))
-    }
-
-    /// Prepares the applications' part of a node or standalone gateway, before it serves.
-    fn extend_server(
-        &self,
-        _kind: ServerKind,
-        _settings: &Settings,
-        _app_settings: &Value,
-    ) -> anyhow::Result<Box<dyn ServerExtension>> {
-        Ok(Box::new(NoApps))
     }
 
     fn doctor_check(&self) -> Option<AppCheck> {

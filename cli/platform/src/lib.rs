@@ -18,6 +18,7 @@ pub mod cli;
 pub mod commands;
 pub mod common;
 pub mod comparison;
+pub mod configuration;
 mod dispatch;
 pub mod doctor;
 pub mod drawing;

@@ -29,13 +29,14 @@ use super::tokens::confidential_client::{ConfidentialClient, Grant, ProviderToke
 use super::tokens::issuers::{SessionTokens, TokenIssuers};
 use super::tokens::jwks::KeysError;
 use super::tokens::verifier::{TokenError, Verifier};
-use super::unit_claims::{UnitClaimSettings, UnitClaims};
+use super::unit_claims::UnitClaims;
 use super::unit_roles::UnitRoleSets;
 use super::ws_tickets::{IssuedTicket, WsTickets};
 use super::{loopback, origin};
 use crate::failure::{Detail, Failure};
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
+use crate::sections::Sections;
 
 const AGREED_TIME_WAIT: std::time::Duration = std::time::Duration::from_secs(3);
 
@@ -74,7 +75,7 @@ impl Identity {
     pub(crate) fn new(
         mode: &Mode,
         gateway: &GatewaySettings,
-        unit_claims: UnitClaimSettings,
+        sections: Sections,
         (issuers, app_roles): (TokenIssuers, &'static [Role]),
         is_loopback: bool,
         grid: &Grid,
@@ -109,7 +110,7 @@ impl Identity {
             sessions: issuers.sessions,
             app_roles,
             unit_roles: UnitRoleSets::default(),
-            unit_claims: UnitClaims::new(unit_claims),
+            unit_claims: UnitClaims::new(sections.unit_claims),
             tickets: WsTickets::new(settings.ticket_life_s),
             revocations: RevocationList::new(grid, settings),
             login,

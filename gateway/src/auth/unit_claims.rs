@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use grid_config::ConfigError;
+use grid_config::Section;
 use processing_unit::units::{Json, check_name};
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -11,8 +11,6 @@ use super::token_texts::{TextId, TokenTexts};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// The setting's key. It is not in `grid-config`, whose released types cannot grow.
-pub const UNIT_CLAIMS_KEY: &str = "gateway.identity.unit_claims";
 /// The size of one unit's claims as JSON, which each command adds to the log.
 const CLAIMS_BYTES_MAX: usize = 2 << 10;
 const TABLE_BYTES_MAX: usize = 64 << 20;
@@ -28,33 +26,24 @@ const RESERVED: [&str; 7] = [
 ];
 
 /// The names of the claims that each unit gets.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 pub struct UnitClaimSettings(BTreeMap<String, BTreeSet<String>>);
 
-impl UnitClaimSettings {
-    /// Reads [`UNIT_CLAIMS_KEY`] from settings that are nested as in the file.
-    ///
-    /// # Errors
-    /// [`ConfigError::Invalid`], with the broken rule.
-    pub fn read(settings: &Value) -> Result<Self, ConfigError> {
-        let invalid = |reason: String| ConfigError::Invalid {
-            setting: UNIT_CLAIMS_KEY.to_owned(),
-            rule: format!(r#"a table such as {{ chat = ["name", "email"] }}: {reason}"#),
-        };
-        let value = UNIT_CLAIMS_KEY
-            .split('.')
-            .fold(settings, |section, key| &section[key]);
-        if value.is_null() {
-            return Ok(Self::default());
-        }
-        let read = Self::deserialize(value).map_err(|error| invalid(error.to_string()))?;
-        for (unit, names) in &read.0 {
-            check_name(unit).map_err(invalid)?;
-            if let Some(name) = RESERVED.into_iter().find(|name| names.contains(*name)) {
-                return Err(invalid(format!("`{name}` cannot be passed on")));
-            }
-        }
-        Ok(read)
+impl Section for UnitClaimSettings {
+    const KEY: &'static str = "gateway.identity.unit_claims";
+
+    fn violation(&self) -> Option<(String, String)> {
+        let reason = self.0.iter().find_map(|(unit, names)| {
+            let reserved = RESERVED.into_iter().find(|name| names.contains(*name));
+            let reserved = reserved.map(|name| format!("`{name}` cannot be passed on"));
+            check_name(unit).err().or(reserved)
+        })?;
+        let rule = format!(r#"a table such as {{ chat = ["name", "email"] }}: {reason}"#);
+        Some((Self::KEY.to_owned(), rule))
+    }
+
+    fn risks(&self) -> Vec<(&'static str, &'static str)> {
+        Vec::new()
     }
 }
 
@@ -112,7 +101,8 @@ impl UnitClaims {
             None => Ok(String::new()),
             Some(json) if json.starts_with('{') => Ok(json.to_owned()),
             Some(reason) => Err(Failure::bad_request(format!(
-                "the JSON of your token's claims for `{unit}` {reason}: change them, or ask the operator to list fewer in {UNIT_CLAIMS_KEY}"
+                "the JSON of your token's claims for `{unit}` {reason}: change them, or ask the operator to list fewer in {}",
+                UnitClaimSettings::KEY
             ))),
         }
     }
@@ -124,14 +114,14 @@ mod tests {
 
     use super::*;
 
-    fn read(value: &Value) -> Result<UnitClaimSettings, ConfigError> {
-        UnitClaimSettings::read(&json!({"gateway": {"identity": {"unit_claims": value}}}))
+    fn read(value: &Value) -> UnitClaimSettings {
+        UnitClaimSettings::deserialize(value).expect("a table of lists")
     }
 
     #[test]
     fn a_unit_gets_only_its_own_claims_and_never_a_part_of_them() {
         let listed = json!({"chat": ["name", "absent"], "chats": ["name", "bio"]});
-        let claims = UnitClaims::new(read(&listed).expect("valid"));
+        let claims = UnitClaims::new(read(&listed));
         let token = json!({"name": "A\nchats={}", "bio": "x".repeat(CLAIMS_BYTES_MAX)});
         let id = claims.store(|name| token.get(name).cloned(), (0, 60));
         assert_eq!(
@@ -143,19 +133,10 @@ mod tests {
     }
 
     #[test]
-    fn the_setting_is_checked_and_empty_by_default() {
-        assert!(
-            UnitClaimSettings::read(&Value::Null)
-                .expect("valid")
-                .0
-                .is_empty()
-        );
-        for wrong in [
-            json!(["name"]),
-            json!({"Chat": []}),
-            json!({"chat": ["exp"]}),
-        ] {
-            assert!(read(&wrong).is_err(), "{wrong}");
+    fn the_setting_needs_units_names_and_no_reserved_claim() {
+        assert_eq!(read(&json!({"chat": ["name"]})).violation(), None);
+        for wrong in [json!({"Chat": []}), json!({"chat": ["exp"]})] {
+            assert!(read(&wrong).violation().is_some(), "{wrong}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Invalid files and commands are reported without a running grid.
 
-use cli_platform::application::CliApplication as _;
+use cli_platform::configuration::Configuration;
 
 use crate::support::{grid, grid_command, sample, text};
 
@@ -174,7 +174,7 @@ fn settings_that_the_documents_show_are_valid() {
         for block in words.split("\n```toml").skip(1) {
             let (_, block) = block.split_once('\n').expect("a block");
             let settings = file(block.split("```").next().unwrap_or_default());
-            let loaded = app_commands::Apps.load_settings(Some(settings.path()));
+            let loaded = Configuration::load(&app_commands::Apps, Some(settings.path()));
             assert!(loaded.is_ok(), "{}: {loaded:?}", page.display());
             shown += 1;
         }

@@ -61,6 +61,25 @@ pub struct CaptchaSettings {
     script_url: Option<String>,
 }
 
+impl grid_config::Section for CaptchaSettings {
+    const KEY: &'static str = "captcha";
+
+    fn violation(&self) -> Option<(String, String)> {
+        let urls = [
+            ("verify_url", &self.verify_url),
+            ("script_url", &self.script_url),
+        ];
+        let is_unsafe =
+            |url: &Option<String>| url.as_deref().is_some_and(|url| origin_of(url).is_none());
+        let (name, _) = urls.into_iter().find(|(_, url)| is_unsafe(url))?;
+        Some((format!("captcha.{name}"), "an https:// URL".to_owned()))
+    }
+
+    fn risks(&self) -> Vec<(&'static str, &'static str)> {
+        Vec::new()
+    }
+}
+
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Provider {
@@ -102,8 +121,8 @@ struct Verdict {
 }
 
 /// The scheme, host and port of a URL that is safe for a secret or a script.
-fn origin_of(setting: &str, url: &str) -> io::Result<String> {
-    let origin = url.parse::<axum::http::Uri>().ok().and_then(|uri| {
+fn origin_of(url: &str) -> Option<String> {
+    url.parse::<axum::http::Uri>().ok().and_then(|uri| {
         let (scheme, host) = (uri.scheme_str()?, uri.host()?);
         let is_local = ["127.0.0.1", "localhost", "[::1]"].contains(&host);
         let port = uri
@@ -112,8 +131,7 @@ fn origin_of(setting: &str, url: &str) -> io::Result<String> {
             .unwrap_or_default();
         (scheme == "https" || (scheme == "http" && is_local))
             .then(|| format!("{scheme}://{host}{port}"))
-    });
-    origin.ok_or_else(|| io::Error::other(format!("captcha.{setting} must be an https:// URL")))
+    })
 }
 
 impl Captcha {
@@ -133,9 +151,8 @@ impl Captcha {
             ),
         };
         let verify_url = settings.verify_url.as_deref().unwrap_or(verify_url);
-        origin_of("verify_url", verify_url)?;
         let own_script = settings.script_url.as_deref();
-        let own_source = own_script.map(|url| origin_of("script_url", url));
+        let own_source = own_script.and_then(origin_of);
         let secret = Reloading::secret(&settings.secret_file).map_err(|error| {
             let file = settings.secret_file.display();
             io::Error::other(format!("captcha.secret_file {file}: {error}"))
@@ -145,9 +162,7 @@ impl Captcha {
             site_key: settings.site_key.trim().to_owned(),
             script_url: own_script.unwrap_or(script_url).to_owned(),
             verify_url: verify_url.to_owned(),
-            sources: own_source
-                .transpose()?
-                .unwrap_or_else(|| sources.to_owned()),
+            sources: own_source.unwrap_or_else(|| sources.to_owned()),
             secret,
             when_down: settings.when_down,
             client: BoundedClient::new(verify_url, None, LIMITS)?,

@@ -230,7 +230,9 @@ impl Grid {
         let mut settings = GatewaySettings::default();
         change(&mut settings);
         let gateway = Gateway::start(GatewayOptions {
-            unit_claims: serde_json::from_str(r#"{"club": ["team"]}"#).expect("valid"),
+            sections: gateway::Sections {
+                unit_claims: serde_json::from_str(r#"{"club": ["team"]}"#).expect("valid"),
+            },
             application,
             web_files,
             listener: free_port(),

@@ -65,7 +65,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     .await
     .expect("a connection");
     let standalone = Gateway::start(GatewayOptions {
-        unit_claims: Default::default(),
+        sections: gateway::Sections::default(),
         application: app_api::application,
         web_files: crate::harness::web_files().clone(),
         listener: free_port(),

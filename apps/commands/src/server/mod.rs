@@ -7,47 +7,63 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use app_api::{CaptchaSettings, EventPublisher, GatewayExt as _};
+use app_api::{EventPublisher, GatewayExt as _};
 use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
 use app_sql::purchases::{self, Purchase};
 use cli_platform::commands::server::extension::{ServerExtension, ServerKind};
 use cli_platform::commands::server::node_pump::PURCHASE_LOG_DIR;
+use cli_platform::configuration::AppSections;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use data_pump::pump::{StartTasks, Uploader};
 use gateway::{ApplicationFactory, Gateway};
 use grid::GridClient;
-use grid_config::Settings;
+use grid_config::{Settings, SourceError, Sources};
 use outbox::{JobRunner, Progress};
 use processing_unit::Platform;
-use serde::Deserialize as _;
-use serde_json::Value;
 
-use crate::settings::AppSettings;
 use payment_providers::{configure_payments, for_gateway};
+
+/// The settings that the applications' crates own.
+#[derive(Debug)]
+pub(crate) struct Sections {
+    api: app_api::Sections,
+    providers: app_providers::Sections,
+}
+
+impl Sections {
+    pub(crate) fn take(sources: &mut Sources) -> Result<Self, SourceError> {
+        Ok(Self {
+            api: app_api::Sections::take(sources)?,
+            providers: app_providers::Sections::take(sources)?,
+        })
+    }
+}
+
+impl AppSections for Sections {
+    fn extend_server(
+        &self,
+        kind: ServerKind,
+        settings: &Settings,
+    ) -> anyhow::Result<Box<dyn ServerExtension>> {
+        // Before the gateway starts, because its first response must already name the payment providers.
+        let providers = match kind {
+            ServerKind::Node => Some(Providers::new(&settings.payments).map_err(|error| {
+                Failure::Usage(format!("the payment providers cannot be set up: {error}"))
+            })?),
+            ServerKind::StandaloneGateway => for_gateway(&settings.payments),
+        };
+        Ok(Box::new(Services {
+            providers: providers.map(|providers| providers.with_limits(&self.providers)),
+            api: self.api.clone(),
+        }))
+    }
+}
 
 struct Services {
     /// Only a standalone gateway may lack them.
     providers: Option<Providers>,
-    captcha: Option<CaptchaSettings>,
-}
-
-pub(crate) fn prepare(
-    kind: ServerKind,
-    settings: &Settings,
-    app_settings: &Value,
-) -> anyhow::Result<Box<dyn ServerExtension>> {
-    // The pattern is exhaustive, so that a new setting cannot be forgotten here.
-    let AppSettings { captcha, payments } = AppSettings::deserialize(app_settings)?;
-    // Before the gateway starts, because its first response must already name the payment providers.
-    let providers = match kind {
-        ServerKind::Node => Some(Providers::new(&settings.payments).map_err(|error| {
-            Failure::Usage(format!("the payment providers cannot be set up: {error}"))
-        })?),
-        ServerKind::StandaloneGateway => for_gateway(&settings.payments),
-    };
-    let providers = providers.map(|providers| providers.with_limits(&payments.limits));
-    Ok(Box::new(Services { providers, captcha }))
+    api: app_api::Sections,
 }
 
 impl ServerExtension for Services {
@@ -56,10 +72,8 @@ impl ServerExtension for Services {
     }
 
     fn configure(&self, gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
-        if let Some(captcha) = &self.captcha {
-            let set = gateway.set_captcha(captcha);
-            set.map_err(|error| Failure::Usage(error.to_string()))?;
-        }
+        let configured = gateway.configure(&self.api);
+        configured.map_err(|error| Failure::Usage(error.to_string()))?;
         if settings.mail.server_url.is_some() {
             gateway.enable_mail();
         }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use cli_platform::configuration::Configuration;
 use cli_platform::security::keys::{read_identity_key, signer_of};
 use cli_shared::api::Api;
 use cli_shared::context::Context;
@@ -55,8 +56,7 @@ async fn refuse_staging(api: &Api) -> Result<(), Failure> {
 pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
-    let (settings, _) = crate::settings::load(args.config.as_deref())
-        .map_err(|error| Failure::Usage(error.to_string()))?;
+    let settings = Configuration::load(&crate::Apps, args.config.as_deref())?.settings;
     let Some(origins) = settings.video.origins() else {
         let text = "set video.host to the name by which browsers reach this machine, here and on the gateways";
         return Err(Failure::Usage(text.to_owned()).into());

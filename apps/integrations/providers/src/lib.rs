@@ -17,11 +17,12 @@ mod net;
 mod passes;
 mod payments;
 pub mod sandbox;
+mod sections;
 
 pub use jobs::{AppJobRunner, MAIL_QUEUE};
 pub use mail::{Mailer, PushSender};
 pub use passes::{PassUpdater, SavedPasses, register_google_event};
-pub use payments::limits::LimitSettings;
 pub use payments::lost_period::{ATTACHED_RECONCILIATION, ReconciliationHealth};
 pub use payments::pacer::{ATTACHED_CHECKOUT_QUEUES, LongQueue};
 pub use payments::providers::{ATTACHED_NO_LIVE_KEY, PaymentOwner, ProviderError, Providers};
+pub use sections::Sections;

@@ -58,7 +58,7 @@ impl NewGrid {
         nodes: u32,
         config: Option<&Path>,
     ) -> anyhow::Result<Self> {
-        let (settings, _) = build.load_settings(config)?;
+        let settings = build.load_settings(config)?;
         context.data_dir.create()?;
         let lock = context.data_dir.lock()?;
         if context.data_dir.read()?.is_some() {

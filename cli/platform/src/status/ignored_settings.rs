@@ -2,16 +2,16 @@
 //!
 //! A default is never reported, since the operator has not asked for it.
 
-use std::path::Path;
 use std::sync::Arc;
 
-use gateway::auth::unit_claims::UNIT_CLAIMS_KEY;
+use gateway::auth::unit_claims::UnitClaimSettings;
 use grid::jobs::JobSpec;
 use grid::{ClusterMap, NodeClient};
-use grid_config::{IdentityMode, Settings};
+use grid_config::{IdentityMode, Section as _, Settings};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::configuration::Configuration;
 use crate::process::open_files;
 use crate::status::cluster::ATTACHED_IGNORED_SETTINGS;
 
@@ -51,12 +51,7 @@ impl IgnoredSetting {
 /// A node's settings, and the rest of its setup that decides whether they take effect.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SettingsContext<'a> {
-    /// The configuration file.
-    pub(crate) file: Option<&'a Path>,
-    /// The settings from that file and the environment.
-    pub(crate) configured: &'a Settings,
-    /// The applications' own keys that are set there.
-    pub(crate) app_settings: &'a Value,
+    pub(crate) configuration: &'a Configuration,
     /// The settings that the node runs with.
     pub(crate) effective: &'a Settings,
     /// The value of `--partitions`.
@@ -75,14 +70,19 @@ pub(crate) struct IgnoredSettings {
 
 impl IgnoredSettings {
     pub(crate) fn new(circumstances: SettingsContext<'_>) -> Self {
-        let is_set = |key| grid_config::is_set(circumstances.file, key);
-        let SettingsContext { configured, .. } = circumstances;
+        let Configuration {
+            settings: configured,
+            sources,
+            ..
+        } = circumstances.configuration;
         let mut fixed: Vec<_> = partitions(circumstances).into_iter().collect();
         fixed.extend(unused(circumstances));
         fixed.extend(connections(configured));
         Self {
             fixed,
-            replicas: is_set("cluster.replicas").then_some(configured.cluster.replicas),
+            replicas: sources
+                .is_set("cluster.replicas")
+                .then_some(configured.cluster.replicas),
         }
     }
 
@@ -141,8 +141,10 @@ fn replicas(wanted: u32, map: &ClusterMap) -> Option<IgnoredSetting> {
 fn partitions(circumstances: SettingsContext<'_>) -> Option<IgnoredSetting> {
     const KEY: &str = "cluster.partitions";
     let actual = circumstances.effective.cluster.partitions;
-    let configured = circumstances.configured.cluster.partitions;
-    let configured = grid_config::is_set(circumstances.file, KEY).then_some(configured);
+    let Configuration {
+        settings, sources, ..
+    } = circumstances.configuration;
+    let configured = sources.is_set(KEY).then_some(settings.cluster.partitions);
     let mut given = [
         (KEY, configured),
         ("--partitions", circumstances.partitions_flag),
@@ -163,15 +165,15 @@ fn partitions(circumstances: SettingsContext<'_>) -> Option<IgnoredSetting> {
 /// Settings that differ from their default, in a setup that never reads them.
 fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
     let SettingsContext {
-        configured,
+        configuration,
         effective,
         ..
     } = circumstances;
+    let configured = &configuration.settings;
     let data_dir = &configured.node.data_dir;
-    let app_keys = changed_keys(circumstances.app_settings, &Value::Null);
-    let mut of_apps = vec!["payments.", "mail.server_url", "video.", "gateway.passes."];
+    let app_keys = changed_keys(&configuration.values_of_apps, &Value::Null);
+    let mut of_apps = Settings::KEYS_OF_APPS.to_vec();
     of_apps.extend(app_keys.iter().map(String::as_str));
-    of_apps.retain(|key| !key.starts_with(UNIT_CLAIMS_KEY));
     // Key prefixes, whether they are unused, the reason, and the alternative to removing the setting.
     let rules: [(&[&str], bool, &str, &str); 7] = [
         (
@@ -194,7 +196,7 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
         ),
         (
             &["mail.", "gateway.identity.phone_mail"],
-            effective.mail.server_url.is_none(),
+            effective.cluster.apps && effective.mail.server_url.is_none(),
             "no mail server is configured",
             "set mail.server_url",
         ),
@@ -203,7 +205,7 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
                 "gateway.metrics_token_file",
                 "gateway.identity.issuer",
                 "gateway.identity.second_factor_roles",
-                UNIT_CLAIMS_KEY,
+                UnitClaimSettings::KEY,
             ],
             effective.gateway.identity.mode == IdentityMode::Trusted,
             "in mode `trusted` the gateway checks no such token",
@@ -224,7 +226,8 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
     ];
     let json = |settings: &Settings| serde_json::to_value(settings).unwrap_or_default();
     let mut changed = changed_keys(&json(configured), &json(&Settings::default()));
-    changed.extend_from_slice(&app_keys);
+    let taken = serde_json::json!(configuration.sources.taken_values());
+    changed.extend(changed_keys(&taken, &Value::Null));
     let unused = rules.into_iter().filter(|(_, is_unused, ..)| *is_unused);
     unused
         .flat_map(|(prefixes, _, reason, remedy)| {
@@ -286,17 +289,12 @@ mod tests {
     use super::*;
 
     fn ignored(text: &str, has_database: bool) -> Vec<String> {
-        let file = tempfile::NamedTempFile::new().expect("temporary file");
-        std::fs::write(file.path(), text).expect("written");
-        let (configured, app_settings) =
-            Settings::load_with::<Value>(Some(file.path()), &["loyalty"]).expect("valid");
-        let mut effective = configured.clone();
+        let configuration = &crate::configuration::fixtures::configuration(text);
+        let mut effective = configuration.settings.clone();
         effective.cluster.partitions = 4;
         effective.node.data_dir = "node-1".into();
         let ignored = IgnoredSettings::new(SettingsContext {
-            file: Some(file.path()),
-            configured: &configured,
-            app_settings: &app_settings,
+            configuration,
             effective: &effective,
             partitions_flag: Some(4),
             has_database,
@@ -317,13 +315,17 @@ mod tests {
         let pump = "[pump]\narchive_ended_after_days = 30";
         assert_eq!(ignored(pump, false), ["pump.archive_ended_after_days"]);
         assert_eq!(ignored(pump, true), [""; 0]);
-        assert_eq!(ignored("[loyalty]\npoints = 3", true), [""; 0]);
+        assert_eq!(ignored("[payments.loyalty]\npoints = 3", true), [""; 0]);
         for (text, key) in [
             (
-                "[cluster]\napps = false\n[loyalty]\npoints = 3",
-                "loyalty.points",
+                "[cluster]\napps = false\n[payments.loyalty]\npoints = 3",
+                "payments.loyalty.points",
             ),
             ("[mail]\nfrom = 'a@example.com'", "mail.from"),
+            (
+                "gateway.identity.unit_claims.chat = ['name']",
+                "gateway.identity.unit_claims.chat",
+            ),
             ("[node]\ndata_dir = '/srv'", "node.data_dir"),
             (
                 "[gateway]\nmetrics_token_file = 'token'",

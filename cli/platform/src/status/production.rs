@@ -4,6 +4,8 @@ use grid::{NodeClient, NodeStatus};
 use grid_config::Settings;
 use serde::{Deserialize, Serialize};
 
+use crate::configuration::Configuration;
+
 pub(crate) const ATTACHED_PRODUCTION: &str = "production";
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -21,7 +23,7 @@ pub(crate) struct ProductionStatus {
 }
 
 impl ProductionStatus {
-    fn new(settings: &Settings, is_demo: bool) -> Self {
+    fn new((settings, configuration): (&Settings, &Configuration), is_demo: bool) -> Self {
         let (payments, has_apps) = (&settings.payments, settings.cluster.apps);
         let has_provider = payments.provider_url.is_some()
             || payments.stripe.is_some()
@@ -32,11 +34,15 @@ impl ProductionStatus {
             is_showcase: settings.gateway.house.showcase_url.is_some(),
             lacks_payment_provider: has_apps && !has_provider,
             lacks_mail_server: has_apps && settings.mail.server_url.is_none(),
-            risky_settings: super::risky_settings::find(settings),
+            risky_settings: super::risky_settings::find(settings, &configuration.sources),
         }
     }
 
-    pub(crate) fn attach(client: &NodeClient, settings: &Settings, is_demo: bool) {
+    pub(crate) fn attach(
+        client: &NodeClient,
+        settings: (&Settings, &Configuration),
+        is_demo: bool,
+    ) {
         let facts = serde_json::to_value(Self::new(settings, is_demo)).unwrap_or_default();
         client.attach(ATTACHED_PRODUCTION, move || facts.clone());
     }

@@ -1,6 +1,6 @@
 //! The settings that trade durability or safety for something else, for `grid doctor --production`.
 
-use grid_config::Settings;
+use grid_config::{Settings, Sources};
 use serde_json::Value;
 
 const HOUR_S: u64 = 3_600;
@@ -18,7 +18,8 @@ enum Risky {
 
 const EVERY_ADDRESS: Risky = Risky::Lists(&["/0"]);
 
-/// A key or section, its risky values, and their consequence. `tests/setting_classes.txt` has all other settings.
+/// A key or section, its risky values, and their consequence. These are the released settings, which cannot grow; a newer
+/// [section](grid_config::Section::risks) states its own risks.
 const RISKS: [(&str, Risky, &str); 22] = [
     (
         "cluster.wal_sync",
@@ -156,7 +157,7 @@ impl Risky {
 }
 
 /// Each risky setting's key, and a sentence with its value and the consequence.
-pub(super) fn find(settings: &Settings) -> Vec<(String, String)> {
+pub(super) fn find(settings: &Settings, sources: &Sources) -> Vec<(String, String)> {
     let json = |settings: &Settings| serde_json::to_value(settings).unwrap_or_default();
     let values = json(settings);
     let changed = super::ignored_settings::changed_keys(&values, &json(&Settings::default()));
@@ -168,7 +169,10 @@ pub(super) fn find(settings: &Settings) -> Vec<(String, String)> {
         let text = format!("with {key} = {value}, {consequence}");
         Some((key, text))
     });
-    risky.collect()
+    let of_sections = sources.risks().iter();
+    let of_sections = of_sections
+        .map(|(key, consequence)| ((*key).to_owned(), format!("with this {key}, {consequence}")));
+    risky.chain(of_sections).collect()
 }
 
 #[cfg(test)]
@@ -177,63 +181,20 @@ mod tests {
 
     use super::*;
 
-    const CLASSES: &str = include_str!("../../tests/setting_classes.txt");
-
-    /// The keys of the types, and those of the sample file, which has the optional sections and the applications' settings too.
-    fn all_keys() -> BTreeSet<String> {
-        let defaults = serde_json::to_value(Settings::default()).unwrap();
-        let of_types = super::super::ignored_settings::changed_keys(&defaults, &Value::Null);
-        let (mut keys, mut section) = (BTreeSet::from_iter(of_types), "");
-        for line in include_str!("../../../../config/spacegrid.toml").lines() {
-            let line = line.trim_start_matches("# ");
-            if let Some((name, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-                section = name;
-            } else if let Some((name, _)) = line
-                .split_once(" = ")
-                .filter(|(name, _)| !name.contains(' '))
-            {
-                keys.insert(format!("{section}.{name}"));
-            }
-        }
-        let renamed = |key: String| {
-            key.replace("webhooks.", "signals.")
-                .replace(".house.", ".branding.")
-        };
-        keys.into_iter().map(renamed).collect()
-    }
-
     #[test]
-    fn every_setting_is_classified() {
-        let lines = CLASSES
-            .lines()
-            .filter(|line| !line.starts_with('#'))
-            .filter_map(|line| line.split_once(':'));
-        let listed: BTreeSet<String> = lines
-            .flat_map(|(section, names)| {
-                names
-                    .split_whitespace()
-                    .map(move |name| format!("{section}.{name}"))
-            })
-            .collect();
-        let (risky, others): (BTreeSet<String>, _) = all_keys()
-            .into_iter()
-            .partition(|key| RISKS.iter().any(|(section, ..)| is_within(key, section)));
-        let wrong: Vec<_> = others.symmetric_difference(&listed).collect();
-        assert!(
-            wrong.is_empty(),
-            "each setting belongs in RISKS or in setting_classes.txt: {wrong:?}"
-        );
-        for (section, ..) in RISKS {
-            assert!(
-                risky.iter().any(|key| is_within(key, section)),
-                "{section} is no setting"
-            );
+    fn every_risk_names_a_setting() {
+        let defaults = serde_json::to_value(Settings::default()).unwrap();
+        for (key, ..) in RISKS {
+            let default = key
+                .split('.')
+                .fold(&defaults, |section, name| &section[name]);
+            assert!(!default.is_null(), "{key} is no setting");
         }
     }
 
     #[test]
     fn only_risky_values_are_found() {
-        assert_eq!(find(&Settings::default()), []);
+        assert_eq!(find(&Settings::default(), &Sources::default()), []);
         let settings = serde_json::json!({
             "cluster": {"wal_sync": "never"},
             "node": {"scrub_bytes_per_s": 1, "log_keep_bytes": 0},
@@ -241,9 +202,10 @@ mod tests {
             "signals": {"allow_http": true},
             "pump": {"archive": false, "archive_keep_hours": 1},
         });
-        let found = find(&serde_json::from_value(settings).unwrap());
+        let newer = crate::configuration::fixtures::configuration("payments.loyalty.points = 100");
+        let found = find(&serde_json::from_value(settings).unwrap(), &newer.sources);
         let keys: BTreeSet<&str> = found.iter().map(|(key, _)| key.as_str()).collect();
-        let expected = "cluster.wal_sync gateway.edge.exempt gateway.identity.leeway_s node.log_keep_bytes pump.archive signals.allow_http";
+        let expected = "cluster.wal_sync gateway.edge.exempt gateway.identity.leeway_s node.log_keep_bytes payments.loyalty.points pump.archive signals.allow_http";
         assert_eq!(keys, expected.split(' ').collect());
     }
 }

@@ -96,12 +96,12 @@ impl Setup {
     /// The digests are keyed with `ticket_key`, so that the settings cannot be guessed from them.
     pub(crate) fn new(
         settings: &Settings,
-        app_settings: &Value,
+        values_of_apps: &Value,
         ticket_key: &[u8; SECRET_BYTES],
     ) -> Self {
         let section = |name: &str, section: Result<Value, serde_json::Error>| {
             let mut section = section.unwrap_or_default();
-            if let Some(of_apps) = app_settings.get(name) {
+            if let Some(of_apps) = values_of_apps.get(name) {
                 section = Value::Array(vec![section, of_apps.clone()]);
             }
             section

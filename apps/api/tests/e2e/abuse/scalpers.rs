@@ -271,8 +271,10 @@ async fn a_new_guest_needs_the_captcha_and_an_outage_follows_the_setting() {
         let grid = public_grid(|settings| settings.quotas.command_bytes.address = 1).await;
         let settings = json!({"provider": "turnstile", "site_key": "public", "secret_file": secret.path(), "verify_url": verify_url, "when_down": when_down});
         let gateway = grid.gateway.as_ref().expect("it runs");
-        let settings = serde_json::from_value(settings).expect("valid settings");
-        gateway.set_captcha(&settings).expect("usable settings");
+        let captcha = serde_json::from_value(settings).expect("valid settings");
+        gateway
+            .configure(&app_api::Sections { captcha })
+            .expect("usable settings");
         let place = create_event(&grid, json!({}), later_room()).await + "/place";
         let visitor = Visitor::anonymous(&grid, CAFE_IP);
         for path in [place.as_str(), "/v1/guests"] {

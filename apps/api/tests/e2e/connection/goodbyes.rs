@@ -174,7 +174,7 @@ async fn trusted_mode_refuses_other_addresses() {
     let grid = Grid::start().await;
     let listener = std::net::TcpListener::bind("0.0.0.0:0").expect("a free port");
     let started = Gateway::start(GatewayOptions {
-        unit_claims: Default::default(),
+        sections: gateway::Sections::default(),
         application: app_api::application,
         web_files: crate::harness::web_files().clone(),
         listener,

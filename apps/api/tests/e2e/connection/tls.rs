@@ -166,7 +166,7 @@ async fn trusted_mode_listens_to_this_machine_only() {
     issue(directory.path());
     let grid = Grid::start().await;
     let started = Gateway::start(GatewayOptions {
-        unit_claims: Default::default(),
+        sections: gateway::Sections::default(),
         application: app_api::application,
         web_files: crate::harness::web_files().clone(),
         listener: std::net::TcpListener::bind("127.0.0.1:0").expect("a free port"),

@@ -18,6 +18,7 @@ use anyhow::Context as _;
 use clap::{ArgGroup, Args};
 use cli_platform::commands::sql::database::DatabaseArgs;
 use cli_platform::common::to_failure::ToFailure;
+use cli_platform::configuration::Configuration;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use data_pump::audit::{Proof, Prover, Subject};
@@ -68,9 +69,8 @@ impl DisputeArgs {
                 "--recordings {}: there is no such folder",
                 folder.display()
             ))),
-            None => crate::settings::load(None)
-                .map(|(settings, _)| recordings_folder(&settings.video, &context.data_dir))
-                .map_err(|error| Failure::Usage(error.to_string())),
+            None => Configuration::load(&crate::Apps, None)
+                .map(|read| recordings_folder(&read.settings.video, &context.data_dir)),
         }
     }
 }

@@ -20,14 +20,21 @@ const POLLING_SHARE: f64 = 0.1;
 /// The longest that this share delays a poll. With more open payments, polling exceeds its share.
 const POLL_DELAY_MAX: Duration = Duration::from_secs(15);
 
-/// The section `payments.limits`.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct LimitSettings {
+pub(crate) struct LimitSettings {
     pub(crate) stripe: ProviderLimits,
     pub(crate) yookassa: ProviderLimits,
     /// The one at `payments.provider_url`.
     pub(crate) provider: ProviderLimits,
+}
+
+impl grid_config::Section for LimitSettings {
+    const KEY: &'static str = "payments.limits";
+
+    fn risks(&self) -> Vec<(&'static str, &'static str)> {
+        Vec::new()
+    }
 }
 
 impl LimitSettings {

@@ -270,7 +270,7 @@ mod tests {
         let limits = toml::from_str("provider.endpoint_requests_per_second = 10").expect("valid");
         let providers = Providers::new(&settings)
             .expect("usable")
-            .with_limits(&limits);
+            .with_limits(&crate::Sections { limits });
         let quiet = PageDemand {
             event_id: EventId(Uuid::nil()),
             currency: Currency::from_code("EUR").expect("known"),

@@ -19,12 +19,13 @@ use uuid::Uuid;
 
 use crate::net::budget::{Budget, LimitSource, Urgency};
 use crate::net::service::{IsWanted, RESPONSE_TIMEOUT, RequestError};
-use crate::payments::limits::{LimitSettings, PageFailures, PollSchedule};
+use crate::payments::limits::{PageFailures, PollSchedule};
 use crate::payments::open_payments::{OpenPayments, StatusPage};
 use crate::payments::plain::Plain;
 use crate::payments::provider_webhooks::LookupCache;
 use crate::payments::stripe::{Stripe, amounts};
 use crate::payments::yookassa::YooKassa;
+use crate::sections::Sections;
 
 /// The key under which a node's status says whether a provider lacks a live key.
 pub const ATTACHED_NO_LIVE_KEY: &str = "lacks_live_payment_key";
@@ -388,7 +389,7 @@ impl Providers {
 
     /// Replaces the providers' default limits with those that are set.
     #[must_use]
-    pub fn with_limits(mut self, settings: &LimitSettings) -> Self {
+    pub fn with_limits(mut self, Sections { limits: settings }: &Sections) -> Self {
         for name in settings.providers() {
             if self.all.iter().all(|entry| entry.display_name() != name) {
                 tracing::warn!(

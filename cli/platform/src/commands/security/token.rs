@@ -174,7 +174,7 @@ async fn reported_life_max_s(context: &Context) -> Option<u64> {
 async fn check_lifetime(build: Build, context: &Context, args: &IssueArgs) -> Result<(), Failure> {
     let known = match args.config.as_deref() {
         Some(file) => {
-            let (settings, _) = build.load_settings(Some(file))?;
+            let settings = build.load_settings(Some(file))?;
             Some(settings.gateway.identity.token_life_max_s)
         }
         None => reported_life_max_s(context).await,

@@ -14,7 +14,6 @@ use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use data_pump::pump::StatsReporter;
-use gateway::auth::unit_claims::UnitClaimSettings;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
 use grid_config::{IdentityMode, KeyRing, Settings, is_gateway_url};
@@ -28,8 +27,9 @@ use super::key_watch::{KeyWatch, Process};
 use super::node_pump::{PURCHASE_LOG_DIR, served};
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::shared_keys::SharedKeys;
-use crate::application::{Build, CliApplication, needs_apps};
+use crate::application::{Build, needs_apps};
 use crate::commands::security::certs::gateway_number;
+use crate::configuration::Configuration;
 use crate::monitor;
 use crate::process::container;
 use crate::process::open_files;
@@ -129,7 +129,8 @@ async fn run_until_end(
     args: GatewayArgs,
     control: &mut ControlInputs,
 ) -> anyhow::Result<()> {
-    let (mut settings, app_settings) = build.load_settings(args.config.as_deref())?;
+    let configuration = Configuration::load(build.apps, args.config.as_deref())?;
+    let mut settings = configuration.settings.clone();
     apply_flags(&args, &mut settings);
     let data_dir = &context.data_dir;
     let default_key = data_dir.ticket_key_path();
@@ -153,9 +154,8 @@ async fn run_until_end(
         let connection = connect(build, &args, &settings).await?;
         isolate_if_staging(connection.client().grid_id(), &args, &mut settings);
         staging::refuse_foreign_key(connection.client().grid_id(), &ticket_key)?;
-        let apps = select_apps(build, &args, &mut settings, connection.has_apps())?;
-        let extension =
-            apps.extend_server(ServerKind::StandaloneGateway, &settings, &app_settings)?;
+        select_apps(build, &args, &mut settings, connection.has_apps())?;
+        let extension = configuration.extend_server(ServerKind::StandaloneGateway, &settings)?;
         let key_watch = KeyWatch::start(
             keys,
             Process::Gateway(grid::Router::clone(&connection.client())),
@@ -173,7 +173,7 @@ async fn run_until_end(
                 client: connection.client(),
             },
             settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
-            unit_claims: UnitClaimSettings::read(&app_settings)?,
+            sections: configuration.gateway.clone(),
             ticket_key,
             mode,
         })?;
@@ -281,13 +281,13 @@ fn select_apps(
     args: &GatewayArgs,
     settings: &mut Settings,
     has_apps: bool,
-) -> Result<&'static dyn CliApplication, Failure> {
+) -> Result<(), Failure> {
     settings.cluster.apps =
         build.resolve_has_apps(has_apps, args.no_apps || !settings.cluster.apps)?;
     if !has_apps && args.payments.is_some() {
         return Err(needs_apps("--payments"));
     }
-    build.select(has_apps)
+    Ok(())
 }
 
 /// How the gateway authenticates clients, and the keys that it must share with the nodes.

@@ -12,13 +12,11 @@ use cli_shared::membership;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::pump::spool_files;
-use gateway::auth::unit_claims::UnitClaimSettings;
 use gateway::{Gateway, GatewayOptions, Mode, Topology};
 use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, KeyRing, PumpSettings, Settings};
 use grid_core::restore::is_staging_id;
 use processing_unit::Platform;
-use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -37,6 +35,7 @@ use super::rejoin::{self, Instance};
 use super::shared_keys::SharedKeys;
 use super::wipe::{self, Disk};
 use crate::application::{Build, CliApplication, needs_apps};
+use crate::configuration::Configuration;
 use crate::monitor::{self, MonitorOptions};
 use crate::process::container;
 use crate::process::open_files;
@@ -100,7 +99,8 @@ async fn run_until_end(
         control.instructions = Some(join.instructions);
         join.started
     });
-    let (mut settings, app_settings, ignored) = settings(build, &args)?;
+    let configuration = Configuration::load(build.apps, args.config.as_deref())?;
+    let (mut settings, ignored) = settings(build, &args, &configuration)?;
     isolate_if_staging(&mut args, &mut settings)?;
     let apps = build.select(settings.cluster.apps)?;
     grid::align_timers(Duration::from_millis(
@@ -113,14 +113,14 @@ async fn run_until_end(
     let database_url = node_database::address(&args, started.is_some())?;
     let (mode, keys) = mode(&args, &settings, &ticket_key)?;
     let schedule = node_backups::schedule(&args, &settings)?;
-    let setup = Setup::new(&settings, &app_settings, ticket_key.first());
+    let setup = Setup::new(&settings, &configuration.values_of_apps, ticket_key.first());
     let _lock = lock(&args.node_dir, "node").await?;
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
     let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
     let own_token = admin_token(context, &args, &settings, started.is_some())?;
     let admin_token = gateway::AdminToken::parse(own_token.reveal())?;
-    let extension = apps.extend_server(ServerKind::Node, &settings, &app_settings)?;
+    let extension = configuration.extend_server(ServerKind::Node, &settings)?;
     let starting = async {
         let node = start_node(apps, &args, &settings).await?;
         let hold = outbox_hold::hold_jobs(&node.client());
@@ -137,7 +137,7 @@ async fn run_until_end(
             build,
             &*extension,
             &args,
-            (&settings, &app_settings),
+            (&settings, &configuration),
             topology,
             ticket_key,
             mode,
@@ -167,7 +167,11 @@ async fn run_until_end(
     );
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
-    ProductionStatus::attach(&node.client(), &settings, args.demo_pages.is_some());
+    ProductionStatus::attach(
+        &node.client(),
+        (&settings, &configuration),
+        args.demo_pages.is_some(),
+    );
     if let Some(url) = &database_url {
         pump.start_external(url);
     }
@@ -231,7 +235,7 @@ async fn start_gateway(
     build: Build,
     extension: &dyn ServerExtension,
     args: &NodeArgs,
-    (settings, app_settings): (&Settings, &Value),
+    (settings, configuration): (&Settings, &Configuration),
     topology: Topology,
     ticket_key: KeyRing,
     mode: Mode,
@@ -243,7 +247,7 @@ async fn start_gateway(
         tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
         topology,
         settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
-        unit_claims: UnitClaimSettings::read(app_settings)?,
+        sections: configuration.gateway.clone(),
         ticket_key,
         mode,
     })?;
@@ -363,10 +367,13 @@ fn prepare_pump(
     }
 }
 
-/// The configuration with the command line's overrides, the applications' own settings, and the settings that cannot take effect.
-fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, Value, IgnoredSettings), Failure> {
-    let (configured, app_settings) = build.load_settings(args.config.as_deref())?;
-    let mut settings = configured.clone();
+/// The configuration with the command line's overrides, and the settings that cannot take effect.
+fn settings(
+    build: Build,
+    args: &NodeArgs,
+    configuration: &Configuration,
+) -> Result<(Settings, IgnoredSettings), Failure> {
+    let mut settings = configuration.settings.clone();
     settings.cluster.apps &= build.has_apps() && !args.no_apps;
     // A restored node's own directory records the choice only at its first start.
     if let Some(parent) = args.node_dir.parent()
@@ -425,14 +432,12 @@ fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, Value, IgnoredSe
     }
     settings.node.tls_allow_plaintext |= args.allow_plaintext;
     let ignored = IgnoredSettings::new(SettingsContext {
-        file: args.config.as_deref(),
-        configured: &configured,
-        app_settings: &app_settings,
+        configuration,
         effective: &settings,
         partitions_flag: args.partitions,
         has_database: !args.no_database,
     });
-    Ok((settings, app_settings, ignored))
+    Ok((settings, ignored))
 }
 
 /// How the gateway authenticates clients, and the keys that all nodes must share.

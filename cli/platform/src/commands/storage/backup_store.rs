@@ -49,7 +49,7 @@ fn usage(error: impl std::fmt::Display) -> Failure {
 
 impl StoreArgs {
     fn open(&self, build: Build) -> Result<(Box<dyn Store>, Vec<StoredBackup>), Failure> {
-        let (mut settings, _) = build.load_settings(self.config.as_deref())?;
+        let mut settings = build.load_settings(self.config.as_deref())?;
         let backup = &mut settings.backup;
         match &self.store {
             Some(url) if url.contains("://") => backup.destination = Some(url.clone()),

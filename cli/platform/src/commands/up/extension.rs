@@ -22,7 +22,6 @@ pub struct Startup<'a> {
     /// The options of `grid up`.
     pub matches: &'a ArgMatches,
     pub settings: &'a Settings,
-    pub app_settings: &'a Value,
     pub nodes: usize,
     pub database: watch::Receiver<DatabaseState>,
 }

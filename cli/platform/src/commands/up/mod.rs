@@ -123,7 +123,7 @@ pub(crate) async fn run(
     let known = context.data_dir.read()?;
     let is_new = known.is_none();
     let mut saved = saved_options::merge(&context, &mut args, known.as_ref())?;
-    let (settings, app_settings) = build.load_settings(args.config.as_deref())?;
+    let settings = build.load_settings(args.config.as_deref())?;
     args.no_apps |= !settings.cluster.apps;
     let apps = select_apps(build, &mut args, known.as_ref(), matches)?;
     data_pump::export::check(apps.sql(), &settings.export)
@@ -156,7 +156,6 @@ pub(crate) async fn run(
         context: &context,
         matches,
         settings: &settings,
-        app_settings: &app_settings,
         nodes: grid.nodes.len(),
         database: database.clone(),
     };

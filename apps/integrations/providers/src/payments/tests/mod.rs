@@ -308,7 +308,7 @@ async fn a_reloaded_live_key_gets_the_limits_of_a_live_account() {
     let providers = fixture
         .providers
         .clone()
-        .with_limits(&crate::LimitSettings::default());
+        .with_limits(&crate::Sections::default());
     let budget = providers.all[0].provider.budget().expect("it has limits");
     assert_eq!(budget.limits().pages_per_minute() as u64, 750);
     std::fs::write(&file, "sk_live_4e").expect("written");
