@@ -1,84 +1,66 @@
-//! Charges a command's quotas before its handler runs, and refunds some of them if the command is rejected.
-//!
-//! A `Meter` is a counted resource; `commands`, `command_bytes`, `mails` and `texts` (SMS) are the settings of such meters.
-//! `Work` is the handler's future.
+//! The resources that quotas count. The application declares further ones.
 
-use futures_util::FutureExt as _;
+use grid_config::{QuotaLimits, QuotaSettings};
 
-use super::{Meter, UnitQuota, Usage, charge};
-use crate::auth::Caller;
-use crate::calls::{RawRequest, Work};
-use crate::protocol::code::ErrorCode;
-use crate::shared::Shared;
+use super::HOUR_S;
 
-/// The part of a command that `command_bytes` does not count. Ordinary commands fit into it, so a flood of long
-/// commands does not block them.
-pub(crate) const FREE_BYTES: usize = 2 << 10;
-
-/// The quota that a call names. Every built-in command also counts for `commands` and `command_bytes`.
+/// A counted resource.
 #[derive(Clone, Copy, Debug)]
-pub enum Quota {
-    /// A query stores nothing, and counts only for the edge's request rates.
-    Requests,
-    /// No further quota, for a command that is bounded in another way:
-    /// - logins: the edge and the grid limit wrong passwords and codes;
-    /// - frequent writes, and steps that finish or undo earlier ones: the entity's byte budget;
-    /// - commands for an entity's staff: an unauthorised attempt leaves only one rejected log entry.
-    Commands,
-    /// Like `Commands`, without `command_bytes`: the handler stores none of the request's text.
-    CommandsOnly,
-    /// One unit per call that succeeds.
-    Each(Meter),
-    /// The function wraps the call's work in the application's own charges.
-    Custom(for<'a> fn(&'a Shared, Caller, RawRequest<'a>, Work<'a>) -> Work<'a>),
-    /// `mails` or `texts`, which the handler charges when it knows the recipient.
-    Messages,
-    /// The quotas of a deployed unit, which the handler charges when it knows the unit.
-    PerUnit,
+pub struct Meter {
+    /// Unique. Errors and metrics show it.
+    pub(super) name: &'static str,
+    pub(super) limits: fn(&QuotaSettings) -> QuotaLimits,
+    pub(super) per_recipient: fn(&QuotaSettings) -> u64,
+    pub(super) is_free_for_staff: bool,
 }
 
-/// Runs a command's work, which has not started yet, within the caller's quotas.
-///
-/// A draining command finishes earlier work. It falls back on a second allowance of `commands`, which no other command can use up.
-pub(crate) fn metered<'a>(
-    (shared, caller): (&'a Shared, Caller),
-    (quota, raw): (Quota, RawRequest<'a>),
-    is_draining: bool,
-    work: Work<'a>,
-) -> Work<'a> {
-    async move {
-        // A rejected command is a log entry too, so these two are not refunded once the work has started.
-        let mut one = Usage::one(Meter::Commands);
-        let mut command = charge(shared, caller, one).await;
-        if is_draining && command.is_err() {
-            one.unit = UnitQuota::new("/draining", None);
-            command = charge(shared, caller, one).await;
+impl Meter {
+    pub const fn new(name: &'static str, limits: fn(&QuotaSettings) -> QuotaLimits) -> Self {
+        Self {
+            name,
+            limits,
+            per_recipient: |_| 0,
+            is_free_for_staff: false,
         }
-        let command = command?;
-        let bytes = match quota {
-            Quota::CommandsOnly => 0,
-            _ => raw.json().len().saturating_sub(FREE_BYTES),
-        };
-        let bytes = charge(shared, caller, Usage::of(Meter::CommandBytes, bytes));
-        let bytes = command.settle(bytes.await)?;
-        let result = match quota {
-            Quota::Requests
-            | Quota::Commands
-            | Quota::CommandsOnly
-            | Quota::Messages
-            | Quota::PerUnit => work.await,
-            Quota::Each(meter) => match charge(shared, caller, Usage::one(meter)).await {
-                Ok(charge) => charge.settle(work.await),
-                Err(failure) => Err(failure),
-            },
-            Quota::Custom(wrap) => wrap(shared, caller, raw, work).await,
-        };
-        // A caller who is over one quota must not drain the others for the rest of their class.
-        if matches!(&result, Err(failure) if failure.code == ErrorCode::RateLimited) {
-            command.refund();
-            bytes.refund();
-        }
-        result
     }
-    .boxed()
+
+    /// For a resource of which the staff's work needs more than any customer does.
+    #[must_use]
+    pub const fn free_for_staff(mut self) -> Self {
+        self.is_free_for_staff = true;
+        self
+    }
+
+    /// Also limits the messages to one recipient, from all callers.
+    #[must_use]
+    pub const fn per_recipient(mut self, limit: fn(&QuotaSettings) -> u64) -> Self {
+        self.per_recipient = limit;
+        self
+    }
+
+    pub(crate) fn hourly_for_account(&self, settings: &QuotaSettings) -> u64 {
+        let limits = (self.limits)(settings);
+        limits
+            .account
+            .saturating_mul(HOUR_S)
+            .div_ceil(limits.period_s)
+    }
+}
+
+pub(crate) const COMMANDS: &Meter = &Meter::new("commands", |it| it.commands).free_for_staff();
+pub(crate) const COMMAND_BYTES: &Meter =
+    &Meter::new("command_bytes", |it| it.command_bytes).free_for_staff();
+/// Counted for each deployed unit by itself, as is [`UNIT_COMMAND_BYTES`].
+pub(crate) const UNIT_COMMANDS: &Meter =
+    &Meter::new("unit_commands", |it| it.commands).free_for_staff();
+pub(crate) const UNIT_COMMAND_BYTES: &Meter =
+    &Meter::new("unit_command_bytes", unit_command_bytes).free_for_staff();
+
+/// Long commands are rare among the built-in ones, but usual in a unit that saves documents.
+const fn unit_command_bytes(settings: &QuotaSettings) -> QuotaLimits {
+    let mut limits = settings.command_bytes;
+    limits.account = limits.account.saturating_mul(64);
+    limits.address = limits.address.saturating_mul(128);
+    limits.total = limits.total.saturating_mul(1_024);
+    limits
 }

@@ -1,4 +1,4 @@
-//! Quotas on the storage, emails, SMS and wrong-code attempts that a caller can cause. The module `edge` limits requests per
+//! Quotas on what a caller can make the grid store, send or guess. The module `edge` limits requests per
 //! second; quotas limit their lasting effects per hour or day.
 //!
 //! Each use is counted for the account, the network address, the whole gateway and, for a message, the recipient. The address and
@@ -10,8 +10,10 @@
 
 mod counters;
 mod meter;
+mod metered;
 
 use std::net::IpAddr;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use axum::http::{Extensions, HeaderMap};
@@ -27,84 +29,16 @@ use crate::failure::Failure;
 use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
 use crate::shared::Shared;
 use counters::{Counters, Debit, Exhausted, Scope};
-pub use meter::Quota;
-pub(crate) use meter::{FREE_BYTES, metered};
+pub use meter::Meter;
+pub(crate) use meter::{COMMAND_BYTES, COMMANDS, UNIT_COMMAND_BYTES, UNIT_COMMANDS};
+pub use metered::Quota;
+pub(crate) use metered::{FREE_BYTES, metered};
 
 const HOUR_S: u64 = 3_600;
 /// With a unit's own quota, one address may use as much as this many accounts.
 const ACCOUNTS_PER_ADDRESS: u64 = 10;
-
-/// A counted resource; see the setting of the same name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Meter {
-    Commands,
-    CommandBytes,
-    Records,
-    Payments,
-    Transfers,
-    DeskRequests,
-    DeskBytes,
-    Mails,
-    Texts,
-    WrongCodes,
-    Pictures,
-    Drafts,
-    /// Counted for each deployed unit by itself, as is `UnitCommandBytes`.
-    UnitCommands,
-    UnitCommandBytes,
-}
-
-impl Meter {
-    const COUNT: usize = Self::UnitCommandBytes as usize + 1;
-
-    /// The setting's name and value.
-    const fn setting(self, settings: &QuotaSettings) -> (&'static str, QuotaLimits) {
-        match self {
-            Self::Commands => ("commands", settings.commands),
-            Self::CommandBytes => ("command_bytes", settings.command_bytes),
-            Self::Records => ("records", settings.records),
-            Self::Payments => ("payments", settings.payments),
-            Self::Transfers => ("transfers", settings.transfers),
-            Self::DeskRequests => ("desk_requests", settings.desk_requests),
-            Self::DeskBytes => ("desk_bytes", settings.desk_bytes),
-            Self::Mails => ("mails", settings.mails),
-            Self::Texts => ("texts", settings.texts),
-            Self::WrongCodes => ("wrong_codes", settings.wrong_codes),
-            Self::Pictures => ("pictures", settings.pictures),
-            Self::Drafts => ("drafts", settings.drafts),
-            Self::UnitCommands => ("unit_commands", settings.commands),
-            // Long commands are rare in the shop, but usual in a unit that saves documents.
-            Self::UnitCommandBytes => {
-                let mut limits = settings.command_bytes;
-                limits.account = limits.account.saturating_mul(64);
-                limits.address = limits.address.saturating_mul(128);
-                limits.total = limits.total.saturating_mul(1_024);
-                ("unit_command_bytes", limits)
-            }
-        }
-    }
-
-    pub(crate) fn hourly_for_account(self, settings: &QuotaSettings) -> u64 {
-        let (_, limits) = self.setting(settings);
-        limits
-            .account
-            .saturating_mul(HOUR_S)
-            .div_ceil(limits.period_s)
-    }
-
-    /// Whether staff skip it, because their work needs more of it than any customer does.
-    const fn is_free_for_staff(self) -> bool {
-        matches!(
-            self,
-            Self::Commands
-                | Self::CommandBytes
-                | Self::Mails
-                | Self::Transfers
-                | Self::UnitCommands
-                | Self::UnitCommandBytes
-        )
-    }
-}
+/// Further meters would share the buckets of the last.
+const METERS_MAX: usize = 24;
 
 /// Callers that share the buckets of an address and of the gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -112,7 +46,7 @@ pub enum Class {
     /// Anonymous, or buying without an account.
     Guest,
     Account,
-    /// A user who has paid for a purchase.
+    /// A user whom the application trusts more, such as one who has paid.
     Customer,
     Staff,
 }
@@ -171,7 +105,7 @@ impl UnitQuota {
 /// One use of a resource.
 #[derive(Clone, Copy, Debug)]
 pub struct Usage {
-    pub meter: Meter,
+    pub meter: &'static Meter,
     pub amount: u64,
     /// The keyed hash of a message's canonical recipient.
     pub recipient: Option<Uuid>,
@@ -179,11 +113,11 @@ pub struct Usage {
 }
 
 impl Usage {
-    pub const fn one(meter: Meter) -> Self {
+    pub const fn one(meter: &'static Meter) -> Self {
         Self::of(meter, 1)
     }
 
-    pub const fn of(meter: Meter, amount: usize) -> Self {
+    pub const fn of(meter: &'static Meter, amount: usize) -> Self {
         Self {
             meter,
             amount: amount as u64,
@@ -221,7 +155,8 @@ impl Charge<'_> {
 /// The counts of one gateway.
 #[derive(Debug)]
 pub(crate) struct Quotas {
-    counters: [Counters; Meter::COUNT],
+    /// A meter takes the first free place when it is first used.
+    counters: [(OnceLock<&'static str>, Counters); METERS_MAX],
     /// Random, so that callers cannot choose colliding keys.
     seed: u64,
     started: Instant,
@@ -236,17 +171,25 @@ impl Quotas {
         }
     }
 
+    fn counters_of(&self, meter: &Meter) -> &Counters {
+        let [others @ .., last] = &self.counters;
+        let own = others
+            .iter()
+            .find(|(name, _)| *name.get_or_init(|| meter.name) == meter.name);
+        &own.unwrap_or(last).1
+    }
+
     fn take(
         &self,
         settings: &QuotaSettings,
         (caller, class): (Caller, Class),
         usage: Usage,
     ) -> Result<Charge<'_>, Exhausted> {
-        if usage.amount == 0 || (class == Class::Staff && usage.meter.is_free_for_staff()) {
+        if usage.amount == 0 || (class == Class::Staff && usage.meter.is_free_for_staff) {
             return Ok(Charge::default());
         }
         let limits = match usage.unit.hourly {
-            None => usage.meter.setting(settings).1,
+            None => (usage.meter.limits)(settings),
             Some(account) => QuotaLimits {
                 account,
                 address: account.saturating_mul(ACCOUNTS_PER_ADDRESS),
@@ -259,10 +202,7 @@ impl Quotas {
             let key = xxh3_64_with_seed(&id.to_le_bytes(), self.seed ^ salt ^ usage.unit.salt);
             Debit::new((scope, key), usage.amount, (limit, period_ns))
         };
-        let per_recipient = match usage.meter {
-            Meter::Texts => settings.texts_per_recipient,
-            _ => settings.mails_per_recipient,
-        };
+        let per_recipient = (usage.meter.per_recipient)(settings);
         let (account, network) = (caller.user.0.as_u128(), network_of(caller.address));
         let recipient = usage.recipient.map(|recipient| recipient.as_u128());
         let debits = [
@@ -277,7 +217,7 @@ impl Quotas {
             false => (debits.len(), period_ns),
         };
         let debits: SmallVec<_, _> = debits.into_iter().flatten().take(buckets).collect();
-        let counters = &self.counters[usage.meter as usize];
+        let counters = self.counters_of(usage.meter);
         counters.take(
             &debits,
             capacity_ns,
@@ -295,7 +235,7 @@ pub fn network_of(address: IpAddr) -> u128 {
     }
 }
 
-/// Counts a use. The caller's status in the grid (purchases, staff rights) may give them a higher class than their token does.
+/// Counts a use. The caller's status in the application may give them a higher class than their token does.
 /// It is normally looked up only when the quota of their token's class is exhausted.
 ///
 /// # Errors
@@ -307,7 +247,7 @@ pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Cha
     let mut class = Class::by_token(shared, caller);
     // One large body from an entity's staff would empty the buckets that they share with plain accounts.
     if class < Class::Staff
-        && usage.meter.is_free_for_staff()
+        && usage.meter.is_free_for_staff
         && usage.amount > SMALL_BYTES_MAX as u64
     {
         class = class.max(shared.app.caller_class(shared, caller).await?.0);
@@ -318,7 +258,7 @@ pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Cha
         Err(exhausted) => exhausted,
     };
     let is_shared = matches!(exhausted.scope, Scope::Address | Scope::Total);
-    if class < Class::Staff && (is_shared || usage.meter.is_free_for_staff()) {
+    if class < Class::Staff && (is_shared || usage.meter.is_free_for_staff) {
         let (verified_class, is_partial) = shared.app.caller_class(shared, caller).await?;
         if verified_class > class {
             return charge_as(shared, (caller, verified_class), usage);
@@ -327,7 +267,7 @@ pub async fn charge(shared: &Shared, caller: Caller, usage: Usage) -> Result<Cha
             return Err(status_unavailable());
         }
     }
-    Err(rejection(settings, usage.meter, exhausted))
+    Err(rejection(usage.meter.name, exhausted))
 }
 
 /// Counts an anonymous HTTP request as a command of its sender's address. Each `purpose` has buckets of its own, which visitors
@@ -343,7 +283,7 @@ pub async fn charge_sender(
     let address = shared
         .identity
         .address_of(extensions.get().copied(), headers);
-    let mut usage = Usage::one(Meter::Commands);
+    let mut usage = Usage::one(COMMANDS);
     usage.unit = UnitQuota::new(purpose, None);
     let sender = Caller::anonymous(Uuid::nil(), address);
     charge(shared, sender, usage).await.map(drop)
@@ -357,11 +297,10 @@ pub fn charge_as(
 ) -> Result<Charge<'_>, Failure> {
     let settings = &shared.settings.quotas;
     let taken = shared.quotas.take(settings, who, usage);
-    taken.map_err(|exhausted| rejection(settings, usage.meter, exhausted))
+    taken.map_err(|exhausted| rejection(usage.meter.name, exhausted))
 }
 
-fn rejection(settings: &QuotaSettings, meter: Meter, exhausted: Exhausted) -> Failure {
-    let (name, _) = meter.setting(settings);
+fn rejection(name: &'static str, exhausted: Exhausted) -> Failure {
     let whose = match exhausted.scope {
         Scope::Account => "your account",
         Scope::Recipient => "this recipient",
@@ -391,7 +330,7 @@ pub fn exceeded(
 /// The rejection for a caller who may be entitled to reserved capacity, but whose lookup was partial. Clients retry it, unlike
 /// `quota_exceeded`.
 pub fn status_unavailable() -> Failure {
-    let text = "the room for new users is used up, and your purchases cannot be looked up right now: try again shortly";
+    let text = "the room for new users is used up, and your status cannot be looked up right now: try again shortly";
     Failure::retry_after(
         ErrorCode::RateLimited,
         text,
@@ -399,7 +338,7 @@ pub fn status_unavailable() -> Failure {
     )
 }
 
-/// How long the status of a caller without purchases is cached. It is short, because they may be paying right now.
+/// How long the status of a plain caller is cached. It is short, because the status may be about to change.
 pub const UNKNOWN_STATUS_TTL: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
@@ -414,7 +353,7 @@ mod tests {
         let saves = |unit, hourly| {
             let usage = Usage {
                 unit: UnitQuota::new(unit, hourly),
-                ..Usage::of(Meter::UnitCommandBytes, 14 << 10)
+                ..Usage::of(UNIT_COMMAND_BYTES, 14 << 10)
             };
             let save = || quotas.take(&settings, (caller, Class::Account), usage).ok();
             std::iter::from_fn(save).take(9_000).count()
@@ -432,7 +371,7 @@ mod tests {
         let passes = |user: u128, may_overdraw: bool| {
             let mut caller = Caller::anonymous(Uuid::nil(), IpAddr::from([192, 0, 2, 1]));
             (caller.user.0, caller.is_anonymous) = (Uuid::from_u128(user), false);
-            let mut usage = Usage::one(Meter::UnitCommandBytes);
+            let mut usage = Usage::one(UNIT_COMMAND_BYTES);
             usage.unit = UnitQuota::new("jobs", Some(1));
             usage.unit.may_overdraw = may_overdraw;
             quotas

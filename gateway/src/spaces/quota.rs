@@ -7,7 +7,7 @@ use processing_unit::units::spaces::{Action, Edit, Operation, Precondition};
 
 use crate::auth::{Caller, Role};
 use crate::failure::Failure;
-use crate::quotas::{self, Class, FREE_BYTES, Meter, UnitQuota, Usage};
+use crate::quotas::{self, Class, FREE_BYTES, UnitQuota, Usage};
 use crate::shared::Shared;
 use crate::units::{self, CachedUnit};
 
@@ -66,7 +66,7 @@ fn from_reserve(bytes: usize) -> Usage {
     Usage {
         // No space can have this name.
         unit: UnitQuota::new("/results", Some(RESULTS_RESERVE_BYTES)),
-        ..Usage::of(Meter::UnitCommandBytes, bytes)
+        ..Usage::of(quotas::UNIT_COMMAND_BYTES, bytes)
     }
 }
 

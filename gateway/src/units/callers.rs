@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::catalog::CachedUnit;
 use crate::auth::{Caller, Role};
 use crate::failure::Failure;
-use crate::quotas::{self, FREE_BYTES, Meter, UnitQuota, Usage};
+use crate::quotas::{self, FREE_BYTES, UnitQuota, Usage};
 use crate::shared::Shared;
 
 /// The longest time for which a response waits while the unit's quotas are read again.
@@ -111,13 +111,13 @@ pub(crate) async fn charge(
         .into(),
         ..failure
     };
-    let one = usage(Meter::UnitCommands, 1, limits.quota_commands);
+    let one = usage(quotas::UNIT_COMMANDS, 1, limits.quota_commands);
     let command = quotas::charge(shared, caller, one)
         .await
         .map_err(add_advice)?;
     if input_bytes > FREE_BYTES {
         let bytes = usage(
-            Meter::UnitCommandBytes,
+            quotas::UNIT_COMMAND_BYTES,
             input_bytes - FREE_BYTES,
             limits.quota_bytes,
         );

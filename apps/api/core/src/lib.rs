@@ -8,6 +8,7 @@ pub mod calls;
 pub mod convert;
 pub mod grid;
 pub mod keys;
+pub mod meters;
 pub mod payments;
 pub mod protocol;
 pub mod purchases;

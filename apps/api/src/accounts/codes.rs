@@ -1,5 +1,6 @@
 //! One-time codes and links that prove control of an email address or a phone number.
 
+use app_api_core::meters;
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::accounts::handle::{Code, CodeProof, HandleOp, LOGIN_CODE_MS};
 use app_rules::accounts::person::{self, SetPerson};
@@ -7,7 +8,6 @@ use app_rules::{UserId, fold_code};
 use gateway::Failure;
 use gateway::auth::{Caller, random};
 use gateway::calls::CallContext;
-use gateway::quotas::Meter;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -128,7 +128,7 @@ pub(super) async fn request_code(
     );
     // Charged even if nothing is sent: an exhausted quota must not reveal which numbers have an account.
     let charge = match is_for_phone {
-        true => charge_message(shared, payer, Meter::Texts, &counted_as).await?,
+        true => charge_message(shared, payer, meters::TEXTS, &counted_as).await?,
         false => charge_mail(shared, payer, &counted_as).await?,
     };
     if let Some(to) = to {

@@ -1,6 +1,7 @@
 //! Gifts of tickets and money, offered by email, link or QR code. Any user with a gift's link may accept it.
 
 use app_api_core::calls::{self, basic_command_with, command_with, query_with};
+use app_api_core::meters;
 use app_api_core::payments::features;
 use app_api_core::ticketing::queries::find_ticket;
 use app_api_core::{AppGrid, ContextExt};
@@ -12,7 +13,7 @@ use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
 use app_rules::{EventId, Money, TicketId, UserId};
 use gateway::calls::Permission::{LoggedIn, Public};
 use gateway::calls::{Call, CallContext, Cost};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use gateway::{Failure, Shared};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -30,7 +31,7 @@ pub(crate) fn calls() -> Vec<Call> {
         query_with("whom", "/v1/whom", LoggedIn, find_recipient)
             .alias("find_recipient", "/v1/gifts/recipient"),
         command_with("offer_gift", "/v1/gifts/offer", LoggedIn, offer)
-            .quota(Quota::Each(Meter::Transfers))
+            .quota(Quota::Each(meters::TRANSFERS))
             .rate_cost(Cost::AllPartitions),
         query_with("gifts", "/v1/gifts", LoggedIn, list)
             .described_as("List the gifts that the caller has offered."),

@@ -47,9 +47,10 @@ mod staff;
 pub(crate) mod store;
 
 use app_api_core::calls::{basic_command_with, command_with, query_with};
+use app_api_core::meters;
 use gateway::calls::Permission::{LoggedIn, Public, Staff};
 use gateway::calls::{Call, Cost};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 
 /// This module's entries in the table of calls.
 pub(crate) fn calls() -> Vec<Call> {
@@ -74,7 +75,7 @@ pub(crate) fn calls() -> Vec<Call> {
             LoggedIn,
             changes::change,
         )
-        .quota(Quota::Each(Meter::Records)),
+        .quota(Quota::Each(meters::RECORDS)),
         basic_command_with("end_session", "/v1/account/end-session", sessions::end),
         command_with(
             "accept_terms",
@@ -82,7 +83,7 @@ pub(crate) fn calls() -> Vec<Call> {
             LoggedIn,
             consent::accept,
         )
-        .quota(Quota::Each(Meter::Records)),
+        .quota(Quota::Each(meters::RECORDS)),
         basic_command_with("start_totp", "/v1/account/totp/start", second_factor::start),
         command_with(
             "confirm_totp",
@@ -90,21 +91,21 @@ pub(crate) fn calls() -> Vec<Call> {
             LoggedIn,
             second_factor::confirm,
         )
-        .quota(Quota::Each(Meter::Records)),
+        .quota(Quota::Each(meters::RECORDS)),
         command_with(
             "disable_totp",
             "/v1/account/totp/disable",
             LoggedIn,
             second_factor::disable,
         )
-        .quota(Quota::Each(Meter::Records)),
+        .quota(Quota::Each(meters::RECORDS)),
         command_with(
             "renew_recovery_codes",
             "/v1/account/recovery-codes",
             LoggedIn,
             second_factor::renew_codes,
         )
-        .quota(Quota::Each(Meter::Records)),
+        .quota(Quota::Each(meters::RECORDS)),
         command_with(
             "reset_second_factor",
             "/v1/staff/reset-second-factor",

@@ -1,17 +1,18 @@
 //! Calls for notifications: following, listing, marking as read, and push subscriptions.
 
 use app_api_core::calls::{DomainResult, basic_command, command, command_with, forward, own_query};
+use app_api_core::meters;
 use app_rules::accounts::follow::{Follow, Followed};
 use app_rules::accounts::person::{self, OwnNotifications, PersonSaved, ReadNotifications};
 use gateway::calls::{Call, CallContext, Permission};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 
 use super::pushes::SetPush;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         command::<Follow, Followed>("follow", "/v1/news/follow", Permission::LoggedIn)
-            .quota(Quota::Each(Meter::Records))
+            .quota(Quota::Each(meters::RECORDS))
             .alias("follow", "/v1/notifications/follow"),
         own_query::<OwnNotifications>("news", "/v1/news", Permission::LoggedIn, |user| {
             person::Query::News { user }.into()
@@ -20,7 +21,7 @@ pub(crate) fn calls() -> Vec<Call> {
         basic_command::<ReadNotifications, PersonSaved>("read_news", "/v1/news/read")
             .alias("read_notifications", "/v1/notifications/read"),
         command_with("set_push", "/v1/news/push", Permission::LoggedIn, set_push)
-            .quota(Quota::Each(Meter::Records))
+            .quota(Quota::Each(meters::RECORDS))
             .alias("set_push", "/v1/notifications/push"),
     ]
 }

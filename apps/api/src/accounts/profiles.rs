@@ -6,12 +6,13 @@ use app_api_core::calls::{
     DomainResult, as_caller, basic_command_with, command, command_with, fingerprint_of, query,
     query_with,
 };
+use app_api_core::meters;
 use app_rules::accounts::person::{
     self, ConfirmMail, GiveConsent, Person, PersonQuery, PersonSaved, Subject,
 };
 use gateway::calls::Permission::{LoggedIn, Owner, Staff};
 use gateway::calls::{Call, CallContext, Cost};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -21,10 +22,10 @@ pub(crate) fn calls() -> Vec<Call> {
     vec![
         query::<PersonQuery, Person>("person", "/v1/person", Owner),
         command_with("set_person", "/v1/person/set", LoggedIn, set_person)
-            .quota(Quota::Each(Meter::Records)),
+            .quota(Quota::Each(meters::RECORDS)),
         basic_command_with("confirm_mail", "/v1/person/confirm-mail", confirm_mail),
         command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", LoggedIn)
-            .quota(Quota::Each(Meter::Records)),
+            .quota(Quota::Each(meters::RECORDS)),
         basic_command_with("forget_person", "/v1/person/forget", erasure::forget_person)
             .rate_cost(Cost::AllPartitions),
         query_with(

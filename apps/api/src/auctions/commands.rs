@@ -4,6 +4,7 @@ use app_api_core::ContextExt;
 use app_api_core::auctions::views;
 use app_api_core::calls::context::new_sale_id;
 use app_api_core::grid::SaleKind;
+use app_api_core::meters;
 use app_api_core::protocol::body::{AuctionBody, ItemBody};
 use app_api_core::protocol::misplaced_terms::misplaced_term;
 use app_api_core::protocol::view::OutcomeView;
@@ -13,7 +14,7 @@ use app_rules::{AuctionId, ItemId};
 use axum::http::Method;
 use gateway::Failure;
 use gateway::calls::{Call, CallContext, derived_bits};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use grid_core::Slot;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -25,12 +26,12 @@ pub(crate) fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
     vec![
         Call::command("create_item", post("/v1/items"), SELLERS, create_item)
-            .quota(Quota::Each(Meter::Drafts))
+            .quota(Quota::Each(meters::DRAFTS))
             .described_as("Create an item that the caller owns.")
             .logged_as("offer")
             .creates(misplaced_term),
         Call::command("create_auction", post("/v1/auctions"), SELLERS, create)
-            .quota(Quota::Each(Meter::Drafts))
+            .quota(Quota::Each(meters::DRAFTS))
             .described_as("Create an auction that the caller hosts.")
             .logged_as("offer")
             .creates(misplaced_term),

@@ -8,6 +8,7 @@ use app_api_core::calls::{
     query, query_all, query_entity, query_partition, query_with, refused,
 };
 use app_api_core::grid::SaleKind;
+use app_api_core::meters;
 use app_api_core::roles::{BIDDERS, SELLERS};
 use app_rules::archive::ended::Kind;
 use app_rules::archive::pump_api::{ArchiveEntry, Listing, PumpRequest, PumpResponse};
@@ -32,7 +33,7 @@ use gateway::auth::random_secret;
 use gateway::calls::Permission::{LoggedIn, PublicByDefault, Staff};
 use gateway::calls::{Call, CallContext, Cost};
 use gateway::grid::scatter::{Partial, first};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use grid_core::PartitionId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -53,7 +54,7 @@ const ARCHIVED_MAX: u32 = 200;
 pub(crate) fn calls() -> Vec<Call> {
     let running = [
         command_with("create_sale", "/v1/saleroom/create", SELLERS, create)
-            .quota(Quota::Each(Meter::Drafts))
+            .quota(Quota::Each(meters::DRAFTS))
             .body_limit(CATALOGUE_BYTES_MAX),
         basic_command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set")
             .guarded(&Guard::Sale)
@@ -93,11 +94,11 @@ pub(crate) fn calls() -> Vec<Call> {
             BIDDERS,
             bidders::register,
         )
-        .quota(Quota::Each(Meter::Records)),
+        .quota(Quota::Each(meters::RECORDS)),
         lot_bid_call(),
         basic_command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid"),
         command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", LoggedIn)
-            .quota(Quota::Each(Meter::Records)),
+            .quota(Quota::Each(meters::RECORDS)),
         query::<OwnSaleQuery, OwnSale>("my_sale", "/v1/saleroom/mine", LoggedIn),
         query_with("my_sales", "/v1/saleroom/all-mine", LoggedIn, own)
             .described_as("List the sales in which the caller bids, watches or sells.")
@@ -106,7 +107,7 @@ pub(crate) fn calls() -> Vec<Call> {
     let paying = [
         query_with("invoice", "/v1/invoice", LoggedIn, office::invoice),
         command::<PayInvoice, InvoiceStatus>("pay_invoice", "/v1/invoices/pay", LoggedIn)
-            .quota(Quota::Each(Meter::Payments))
+            .quota(Quota::Each(meters::PAYMENTS))
             .draining(),
         basic_command::<CorrectInvoice, InvoiceStatus>("correct_invoice", "/v1/invoices/correct"),
         basic_command::<CreditInvoice, InvoiceStatus>("credit_invoice", "/v1/invoices/credit"),
@@ -124,7 +125,7 @@ pub(crate) fn calls() -> Vec<Call> {
             reputation::Query::Of { user }.into()
         }),
         command::<ObjectToMark, Mark>("object_to_mark", "/v1/reputation/object", LoggedIn)
-            .quota(Quota::Each(Meter::Records)),
+            .quota(Quota::Each(meters::RECORDS)),
         query_with("objections", "/v1/reputation/objections", Staff, objections)
             .described_as("List the objections that await a manager's decision.")
             .rate_cost(Cost::AllPartitions),

@@ -3,6 +3,7 @@
 use app_api_core::calls::{
     self, DomainResult, as_caller, basic_command, command, command_with, fingerprint_of, own_query,
 };
+use app_api_core::meters;
 use app_api_core::payments::features;
 use app_api_core::{AppGrid, ContextExt};
 use app_rules::domains::{Answer, Command, DomainQuery};
@@ -15,7 +16,7 @@ use app_rules::{LEVEL_PAYMENT_TRACKING, Money, UserId};
 use gateway::Failure;
 use gateway::calls::Permission::{LoggedIn, Public, Staff};
 use gateway::calls::{Call, CallContext};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -25,21 +26,21 @@ pub(crate) fn calls() -> Vec<Call> {
             wallet::Query::Wallets { user }.into()
         }),
         command::<Transfer, Moved>("transfer", "/v1/wallets/transfer", LoggedIn)
-            .quota(Quota::Each(Meter::Transfers)),
+            .quota(Quota::Each(meters::TRANSFERS)),
         command::<TopUp, Payment>("top_up", "/v1/wallets/top-up", LoggedIn)
-            .quota(Quota::Each(Meter::Payments)),
+            .quota(Quota::Each(meters::PAYMENTS)),
         basic_command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment").draining(),
         command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", LoggedIn)
-            .quota(Quota::Each(Meter::Payments)),
+            .quota(Quota::Each(meters::PAYMENTS)),
         command::<RecordWithdrawal, Moved>(
             "record_withdrawal",
             "/v1/wallets/record-withdrawal",
             Staff,
         ),
         command_with("quote", "/v1/wallets/quote", LoggedIn, quote)
-            .quota(Quota::Each(Meter::Records)),
+            .quota(Quota::Each(meters::RECORDS)),
         command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", LoggedIn)
-            .quota(Quota::Each(Meter::Records)),
+            .quota(Quota::Each(meters::RECORDS)),
         own_query::<Rates>("rates", "/v1/rates", Public, |_| DomainQuery::Rates),
         command_with("set_rates", "/v1/rates", Staff, set_rates),
     ]

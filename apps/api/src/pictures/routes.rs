@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use app_api_core::CoreExt;
+use app_api_core::meters;
 use app_rules::archive::pump_api::PictureSize;
 use axum::Router;
 use axum::extract::{Path, Request, State};
@@ -10,7 +11,7 @@ use axum::http::{HeaderName, Method, header};
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use gateway::connection::http::{AuthenticatedCaller, HttpResult, created};
-use gateway::quotas::{self, Meter, Usage};
+use gateway::quotas::{self, Usage};
 use gateway::{Failure, Shared};
 use serde_json::json;
 
@@ -46,7 +47,7 @@ async fn add(
     known: AuthenticatedCaller,
     request: Request,
 ) -> HttpResult {
-    let charge = quotas::charge(&shared, known.caller, Usage::one(Meter::Pictures)).await?;
+    let charge = quotas::charge(&shared, known.caller, Usage::one(meters::PICTURES)).await?;
     let uploads = &shared.state().picture_uploads;
     let upload = uploads.receive(&shared.body_budget, request.into_body());
     let (id, prepared) = charge.settle(upload.await)?;

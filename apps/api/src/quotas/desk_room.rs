@@ -1,6 +1,7 @@
 //! Keeps the last part of a support desk free for paying customers and staff. Rates alone only delay the day on which
 //! strangers fill a desk, so this check reads how full the desk is, which holds across gateways and restarts.
 
+use app_api_core::meters;
 use app_api_core::{CoreExt, calls};
 use app_rules::LEVEL_ACCESS_CONTROL;
 use app_rules::desk::{self, DESK_ID, REQUESTS_MAX, TEXT_BYTES_MAX};
@@ -8,7 +9,7 @@ use app_rules::domains::Answer;
 use gateway::auth::Caller;
 use gateway::calls::{CallResult, RawRequest, Work};
 use gateway::protocol::code::QUOTA_EXCEEDED;
-use gateway::quotas::{Class, Meter, Quota, Usage, charge_as, exceeded, status_unavailable};
+use gateway::quotas::{Class, Quota, Usage, charge_as, exceeded, status_unavailable};
 use gateway::{Failure, Shared};
 use uuid::Uuid;
 
@@ -72,9 +73,9 @@ async fn at_desk<'a>(
     }
     let class = Class::by_token(shared, caller).max(class_of(shared, status));
     let result = async {
-        let requests = Usage::of(Meter::DeskRequests, is_new.into());
+        let requests = Usage::of(meters::DESK_REQUESTS, is_new.into());
         let requests = charge_as(shared, (caller, class), requests)?;
-        let bytes = Usage::of(Meter::DeskBytes, sent.json().len());
+        let bytes = Usage::of(meters::DESK_BYTES, sent.json().len());
         let bytes = requests.settle(charge_as(shared, (caller, class), bytes))?;
         let result = match check(shared, class, desk_id, is_new).await {
             Ok(()) => work.await,

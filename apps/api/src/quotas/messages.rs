@@ -1,6 +1,7 @@
 //! Quotas on emails and text messages. The handler that picks a recipient charges them, because a call may send either kind
 //! or nothing.
 
+use app_api_core::meters;
 use credentials::address::canonical_mail;
 use gateway::auth::Caller;
 use gateway::quotas::{Charge, Meter, Usage, charge};
@@ -26,14 +27,14 @@ pub(crate) async fn charge_mail<'a>(
         let text = "that address forwards to a phone: give an email address";
         return Err(Failure::bad_request(text));
     }
-    charge_message(shared, caller, Meter::Mails, address).await
+    charge_message(shared, caller, meters::MAILS, address).await
 }
 
 /// Charges one message to `recipient`. For an email, use [`charge_mail`].
 pub(crate) async fn charge_message<'a>(
     shared: &'a Shared,
     caller: Caller,
-    meter: Meter,
+    meter: &'static Meter,
     recipient: &str,
 ) -> Result<Charge<'a>, Failure> {
     let usage = Usage {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use app_api_core::calls::context::{new_sale_id, supports_schedules};
 use app_api_core::grid::SaleKind;
+use app_api_core::meters;
 use app_api_core::protocol::body::EventBody;
 use app_api_core::protocol::misplaced_terms::misplaced_term;
 use app_api_core::roles::SELLERS;
@@ -16,7 +17,7 @@ use app_rules::{
 };
 use axum::http::Method;
 use gateway::calls::{Call, CallContext};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use gateway::{Failure, Shared};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -30,7 +31,7 @@ pub(crate) fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
     vec![
         Call::command("create_event", post("/v1/events"), SELLERS, create_event)
-            .quota(Quota::Each(Meter::Drafts))
+            .quota(Quota::Each(meters::DRAFTS))
             .described_as("Create an event that the caller hosts.")
             .logged_as("offer")
             .creates(misplaced_term)

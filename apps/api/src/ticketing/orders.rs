@@ -9,6 +9,7 @@ use app_api_core::calls::{
     DomainResponse, DomainResult, answer, as_caller, basic_command, basic_command_with, command,
     command_with, fingerprint_of, forward, own_query, query, query_entity, query_with, refused,
 };
+use app_api_core::meters;
 use app_api_core::roles::STEWARD;
 use app_api_core::{ContextExt, CoreExt};
 use app_rules::domains::{self, Answer};
@@ -25,7 +26,7 @@ use gateway::Failure;
 use gateway::calls::Permission::{LoggedIn, Owner, PublicByDefault};
 use gateway::calls::{Call, CallContext};
 use gateway::convert::now;
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use grid::Read;
 use tickets::{ScanError, TicketSigner};
 
@@ -41,7 +42,7 @@ pub(crate) fn calls() -> Vec<Call> {
             order::Query::Own { user }.into()
         }),
         command_with("check_out", "/v1/orders/check-out", LoggedIn, check_out)
-            .quota(Quota::Each(Meter::Payments))
+            .quota(Quota::Each(meters::PAYMENTS))
             .draining(),
         query_with(
             "checkout_queue",
@@ -63,7 +64,7 @@ pub(crate) fn calls() -> Vec<Call> {
         ),
         basic_command::<RefundOrder, Order>("refund_order", "/v1/orders/refund"),
         command::<TransferTicket, TicketTransferred>("pass_on", "/v1/tickets/pass-on", LoggedIn)
-            .quota(Quota::Each(Meter::Transfers))
+            .quota(Quota::Each(meters::TRANSFERS))
             .alias("transfer_ticket", "/v1/tickets/transfer"),
         basic_command_with("let_in", "/v1/tickets/let-in", check_in)
             .alias("check_in", "/v1/tickets/check-in")

@@ -7,6 +7,7 @@ use app_api_core::calls::{
     DomainResult, as_caller, basic_command, basic_command_with, command, command_with,
     fingerprint_of, forward, query, query_all, query_entity, query_with, refused,
 };
+use app_api_core::meters;
 use app_api_core::protocol::body::SectionBody;
 use app_api_core::roles::SELLERS;
 use app_api_core::ticketing::code_quota::PRICE_CODE_QUOTA;
@@ -31,7 +32,7 @@ use gateway::calls::Permission::{LoggedIn, Owner, PublicByDefault};
 use gateway::calls::operation::derived_id;
 use gateway::calls::{Call, CallContext, Cost};
 use gateway::grid::scatter::{Partial, first};
-use gateway::quotas::{Meter, Quota};
+use gateway::quotas::Quota;
 use grid::Read;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -73,9 +74,9 @@ pub(crate) fn calls() -> Vec<Call> {
             .body_limit(usize::MAX)
             .rate_cost(Cost::AllPartitions),
         command_with("add_date", "/v1/shows/add-date", SELLERS, add_date)
-            .quota(Quota::Each(Meter::Drafts)),
+            .quota(Quota::Each(meters::DRAFTS)),
         command_with("set_artist", "/v1/artists/set", SELLERS, set_artist)
-            .quota(Quota::Each(Meter::Drafts))
+            .quota(Quota::Each(meters::DRAFTS))
             .body_limit(EDIT_BYTES_MAX),
     ];
     let running = [
@@ -91,7 +92,7 @@ pub(crate) fn calls() -> Vec<Call> {
             LoggedIn,
             super::resending::send_tickets,
         )
-        .quota(Quota::Each(Meter::Mails)),
+        .quota(Quota::Each(meters::MAILS)),
     ];
     let buying = [
         query::<HoldPricesQuery, HoldPrices>("hold_prices", "/v1/orders/prices", LoggedIn),
@@ -109,7 +110,7 @@ pub(crate) fn calls() -> Vec<Call> {
             LoggedIn,
             invoice_order,
         )
-        .quota(Quota::Each(Meter::Records)),
+        .quota(Quota::Each(meters::RECORDS)),
         query::<TicketInvoiceQuery, TicketInvoice>("ticket_invoice", "/v1/orders/invoice", Owner),
     ];
     let calls = showing.into_iter().chain(editing).chain(running);

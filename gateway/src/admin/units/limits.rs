@@ -11,7 +11,7 @@ use super::changes::{ChangeResponse, check_operator, refused, start};
 use super::{definition_of, has_large_units, require_deployed};
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
-use crate::quotas::Meter;
+use crate::quotas::{self, Meter};
 use crate::shared::{Shared, SharedState};
 use crate::units::with_space_quotas;
 
@@ -34,7 +34,7 @@ pub struct LimitsRequest {
 
 /// The limits as JSON, with defaults filled in. The default quotas come from this gateway's settings.
 fn effective(shared: &Shared, limits: &Limits) -> Value {
-    let hourly = |meter: Meter| meter.hourly_for_account(&shared.settings.quotas);
+    let hourly = |meter: &Meter| meter.hourly_for_account(&shared.settings.quotas);
     let entity_bytes = match has_large_units(shared) {
         true => limits.entity_bytes(),
         false => processing_unit::units::limits::ENTITY_BYTES_MAX,
@@ -44,8 +44,8 @@ fn effective(shared: &Shared, limits: &Limits) -> Value {
         "unit_bytes": limits.unit_bytes(),
         "call_share": limits.call_share(),
         "background_share": limits.background_share(),
-        "quota_commands": limits.quota_commands.unwrap_or(hourly(Meter::UnitCommands)),
-        "quota_bytes": limits.quota_bytes.unwrap_or(hourly(Meter::UnitCommandBytes)),
+        "quota_commands": limits.quota_commands.unwrap_or(hourly(quotas::UNIT_COMMANDS)),
+        "quota_bytes": limits.quota_bytes.unwrap_or(hourly(quotas::UNIT_COMMAND_BYTES)),
     })
 }
 

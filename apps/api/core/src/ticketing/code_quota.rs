@@ -3,8 +3,9 @@
 use gateway::Shared;
 use gateway::auth::Caller;
 use gateway::calls::{RawRequest, Work};
-use gateway::quotas::{Meter, Quota, Usage, charge};
+use gateway::quotas::{Quota, Usage, charge};
 
+use crate::meters;
 use crate::roles::CASHIER;
 
 /// Charges `wrong_codes` if the call has a price code that is unknown.
@@ -35,7 +36,7 @@ fn with_price_code<'a>(
         return work;
     }
     Box::pin(async move {
-        let charge = charge(shared, caller, Usage::one(Meter::WrongCodes)).await?;
+        let charge = charge(shared, caller, Usage::one(meters::WRONG_CODES)).await?;
         let result = work.await;
         if !matches!(&result, Err(failure) if failure.name() == "code_unknown") {
             charge.refund();
