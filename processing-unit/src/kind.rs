@@ -28,7 +28,12 @@ pub trait UnitKind: Debug + Send + Sync {
     /// The kind of the outbox job with this body.
     fn job_kind(&self, body: &[u8]) -> JobKind;
 
-    /// The money that such a job would send, as in "refunds 20.00 EUR".
+    /// Every kind that [`Self::job_kind`] can return.
+    fn job_kinds(&self) -> &'static [JobKind] {
+        &[JobKind::WEBHOOK, JobKind::UNKNOWN, JobKind::REQUEST]
+    }
+
+    /// The money that a job would send, as in "refunds 20.00 EUR".
     fn job_effect(&self, _body: &[u8]) -> Option<String> {
         None
     }
@@ -83,7 +88,7 @@ impl UnitKind for NoApps {
         match decode_task(body) {
             Some(Task::UnitWebhook(task)) => task.kind(),
             Some(Task::UnitRequest(task)) => task.kind(),
-            None => JobKind::Unknown,
+            None => JobKind::UNKNOWN,
         }
     }
 }

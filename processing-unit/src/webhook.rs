@@ -25,7 +25,7 @@ pub struct Webhook {
 
 impl message::Task for Webhook {
     fn kind(&self) -> JobKind {
-        JobKind::Webhook
+        JobKind::WEBHOOK
     }
 }
 

@@ -33,6 +33,7 @@ mod feature_level;
 pub mod ids;
 #[doc(hidden)]
 pub mod internals;
+mod job_kinds;
 mod messages;
 mod table;
 

@@ -212,8 +212,8 @@ macro_rules! messages {
         pub fn job_kind(body: &[u8]) -> JobKind {
             match decode_task(body) {
                 $($(Some(Task::$Job(task)) => message::Task::kind(&task),)*)*
-                Some(Task::Passes(_)) => JobKind::Phone,
-                None => JobKind::Unknown,
+                Some(Task::Passes(_)) => crate::job_kinds::PHONE,
+                None => JobKind::UNKNOWN,
             }
         }
     };

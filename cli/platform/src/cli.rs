@@ -32,7 +32,14 @@ struct Cli {
 pub fn definition(apps: &dyn CliApplication) -> clap::Command {
     let level = Some(processing_unit::LEVEL_NEWEST);
     let version = crate::version::describe(grid::program_version(), level);
-    let grid = Cli::command().version(&*version.leak());
+    let job_kinds = Vec::from_iter(apps.sql().kind().job_kinds().iter().map(|kind| kind.0));
+    let with_kinds =
+        |retry: clap::Command| retry.mut_arg("kind", |kind| kind.value_parser(job_kinds));
+    let grid = Cli::command()
+        .version(&*version.leak())
+        .mut_subcommand("outbox", |outbox| {
+            outbox.mut_subcommand("retry", with_kinds)
+        });
     match apps.sql().has_apps() {
         true => apps.extend_command_line(grid),
         false => hide_app_options(grid),

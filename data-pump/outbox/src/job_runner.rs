@@ -8,7 +8,6 @@ use grid::GridClient;
 use grid::jobs::{JobSpec, Task};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::OutboxJob;
-use processing_unit::messages::JobKind;
 use processing_unit::{NoApps, Platform};
 
 use crate::job::{JobAttempt, Priority, QueueSpec, Step};
@@ -44,11 +43,6 @@ pub trait JobRunner: Debug + Send + Sync {
     /// While a queue's service is down, single jobs probe it and the others use up none of their attempts.
     fn is_down(&self, _queue: QueueSpec) -> bool {
         false
-    }
-
-    /// The kinds of job that the grid can have. Each has a series in the metrics.
-    fn job_kinds(&self) -> &'static [JobKind] {
-        &[JobKind::Webhook, JobKind::Unknown, JobKind::Request]
     }
 
     /// Every name that [`Self::services`] can return. Each has a series in the metrics, whether it is configured or not.

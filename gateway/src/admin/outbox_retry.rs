@@ -9,7 +9,6 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use grid::{GridClient, LeaderCommand};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
-use processing_unit::messages::JobKind;
 use processing_unit::{LEVEL_PLACEMENT_POLICY, Platform};
 use serde::Deserialize;
 use serde_json::json;
@@ -26,7 +25,7 @@ const BATCH_MAX: usize = 2_048;
 const RETRIES_AT_A_TIME: usize = 128;
 
 /// The partition and number of each failed job, by kind.
-type FailedJobs = BTreeMap<JobKind, Vec<(PartitionId, u64)>>;
+type FailedJobs = BTreeMap<String, Vec<(PartitionId, u64)>>;
 
 /// The failed jobs of the partitions that this node leads.
 pub(crate) fn failed_jobs(shared: &Shared, node: &GridClient<Platform>) -> FailedJobs {
@@ -35,7 +34,8 @@ pub(crate) fn failed_jobs(shared: &Shared, node: &GridClient<Platform>) -> Faile
         let open = node.jobs_after(partition, 0).into_iter();
         for job in open.flat_map(|open| open.errands) {
             if job.given_up.is_some() {
-                let batch = failed.entry(shared.kind.job_kind(&job.body)).or_default();
+                let kind = shared.kind.job_kind(&job.body).0;
+                let batch = failed.entry(kind.to_owned()).or_default();
                 batch.extend((batch.len() < BATCH_MAX).then_some((partition, job.number)));
             }
         }
@@ -45,13 +45,21 @@ pub(crate) fn failed_jobs(shared: &Shared, node: &GridClient<Platform>) -> Faile
 
 #[derive(Debug, Deserialize)]
 pub(super) struct RetryOptions {
-    kind: Option<JobKind>,
+    kind: Option<String>,
 }
 
 pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOptions>) -> HttpResult {
     let node = shared.node()?;
     if node.feature_level() < LEVEL_PLACEMENT_POLICY {
         return Err(Failure::needs_upgrade("retrying jobs in bulk").into());
+    }
+    let kinds = Vec::from_iter(shared.kind.job_kinds().iter().map(|kind| kind.0));
+    if options
+        .kind
+        .as_deref()
+        .is_some_and(|kind| !kinds.contains(&kind))
+    {
+        return Err(Failure::bad_request(format!("`kind` is one of {}", kinds.join(", "))).into());
     }
     let (mut jobs, mut has_more) = (Vec::new(), false);
     for node_id in node.reachable_nodes() {
@@ -64,7 +72,7 @@ pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOption
             Failure::new(ErrorCode::Unavailable, text)
         })?;
         for (kind, batch) in failed {
-            if options.kind.is_none_or(|wanted| wanted == kind) {
+            if options.kind.as_ref().is_none_or(|wanted| *wanted == kind) {
                 has_more |= batch.len() == BATCH_MAX;
                 jobs.extend(batch);
             }

@@ -1,7 +1,7 @@
 //! The traits and macros with which a domain declares its commands, queries, changes, cross-partition messages, jobs and records.
 
 use grid_core::{CodecError, FeedKey};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use uuid::Uuid;
 
 use crate::ids::{Actor, UserId};
@@ -15,7 +15,7 @@ pub trait Command {
     fn since(&self) -> u16;
 
     /// Whether it makes its entity grow, so that an entity at its [byte budget](crate::budget) rejects it. A command that
-    /// pays, refunds, checks in, cancels or archives does not count as adding, and so must not grow the entity without bound.
+    /// finishes or undoes earlier work does not count as adding, and so must not grow the entity without bound.
     ///
     /// It also decides whether the command is rejected while memory is full, unless the space makes an exception.
     fn adds_data(&self) -> bool;
@@ -277,48 +277,15 @@ impl RecordKey {
     }
 }
 
-macro_rules! job_kinds {
-    ($($(#[$doc:meta])* $Kind:ident $name:literal,)*) => {
-        /// The kinds of outbox job, as operators name them.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[serde(rename_all = "snake_case")]
-        pub enum JobKind {
-            $($(#[$doc])* $Kind,)*
-        }
+/// A kind of outbox job, by the name that operators see and type. An application declares further kinds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct JobKind(pub &'static str);
 
-        impl JobKind {
-            /// Every kind, in the order of declaration.
-            pub const ALL: [Self; [$($name),*].len()] = [$(Self::$Kind),*];
-
-            /// The name that operators see and type.
-            #[must_use]
-            pub const fn as_str(self) -> &'static str {
-                match self {
-                    $(Self::$Kind => $name,)*
-                }
-            }
-        }
-    };
-}
-
-job_kinds! {
-    /// A payment that is under way or may be made.
-    Payment "payment",
-    /// A refund.
-    Refund "refund",
-    /// A legally required receipt.
-    Receipt "receipt",
-    /// A payout.
-    Payout "payout",
-    /// An email.
-    Mail "mail",
-    /// An update of an event's wallet passes, or a push notification to a browser.
-    Phone "phone",
+impl JobKind {
     /// An outgoing webhook.
-    #[serde(rename = "signal")]
-    Webhook "signal",
+    pub const WEBHOOK: Self = Self("signal");
     /// A job that this build cannot decode.
-    Unknown "unknown",
+    pub const UNKNOWN: Self = Self("unknown");
     /// A deployed unit's request to an outside service.
-    Request "request",
+    pub const REQUEST: Self = Self("request");
 }

@@ -43,13 +43,13 @@ pub struct UnitWebhook {
 
 impl message::Task for UnitWebhook {
     fn kind(&self) -> JobKind {
-        JobKind::Webhook
+        JobKind::WEBHOOK
     }
 }
 
 impl message::Task for ServiceRequest {
     fn kind(&self) -> JobKind {
-        JobKind::Request
+        JobKind::REQUEST
     }
 }
 

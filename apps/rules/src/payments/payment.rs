@@ -13,6 +13,7 @@ use uuid::Uuid;
 use crate::common::named::is_default;
 use crate::domain::message::{self, JobKind};
 use crate::ids::UserId;
+use crate::job_kinds;
 use crate::money::Money;
 
 /// An outbox job for a payment provider. `payment_id` is the grid's ID of the payment, and `reference` is the provider's.
@@ -144,10 +145,10 @@ impl message::Task for Task {
             | Self::Close { .. }
             | Self::Look { .. }
             | Self::Capture { .. }
-            | Self::Release { .. } => JobKind::Payment,
-            Self::Refund { .. } | Self::Follow { .. } | Self::Review { .. } => JobKind::Refund,
-            Self::Receipt { .. } => JobKind::Receipt,
-            Self::PayOut { .. } => JobKind::Payout,
+            | Self::Release { .. } => job_kinds::PAYMENT,
+            Self::Refund { .. } | Self::Follow { .. } | Self::Review { .. } => job_kinds::REFUND,
+            Self::Receipt { .. } => job_kinds::FISCAL_RECEIPT,
+            Self::PayOut { .. } => job_kinds::PAYOUT,
         }
     }
 }

@@ -35,6 +35,10 @@ impl UnitKind for WithApps {
         job_kind(body)
     }
 
+    fn job_kinds(&self) -> &'static [JobKind] {
+        crate::job_kinds::ALL
+    }
+
     fn job_effect(&self, body: &[u8]) -> Option<String> {
         let Some(Task::Order(task) | Task::Wallet(task) | Task::Saleroom(task)) = decode_task(body)
         else {

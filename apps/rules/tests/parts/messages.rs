@@ -19,6 +19,6 @@ impl Serialize for Unencodable {
 fn a_job_or_message_that_cannot_be_encoded_is_sent_as_an_unreadable_one() {
     let body = encode_body(&Unencodable);
     assert_eq!(body, b"cannot encode: a planted bug: Unencodable");
-    assert_eq!(job_kind(&body), JobKind::Unknown);
+    assert_eq!(job_kind(&body), JobKind::UNKNOWN);
     assert!(from_bytes::<Notice>(&body).is_err());
 }

@@ -4,7 +4,6 @@ use grid::{GridClient, META, ReplicaRole};
 use metrics::gauge;
 use outbox::outages::WEBHOOK_RECEIVER;
 use outbox::{ExternalServices, Progress};
-use processing_unit::messages::JobKind;
 use processing_unit::{Platform, UnitKind};
 
 use super::stale::LocalReplicas;
@@ -15,7 +14,6 @@ pub(crate) struct NodeGauges {
     pub(crate) client: GridClient<Platform>,
     pub(crate) services: ExternalServices,
     pub(crate) service_names: &'static [&'static str],
-    pub(crate) job_kinds: &'static [JobKind],
     pub(crate) progress: Progress,
     pub(crate) publish_apps: Box<dyn Fn() + Send + Sync>,
 }
@@ -57,8 +55,8 @@ impl NodeGauges {
             let lasts_s = lasts_s.unwrap_or_default();
             gauge!("grid_outside_trouble_seconds", "service" => name).set(lasts_s as f64);
         }
-        for (kind, count) in self.progress.stuck(self.job_kinds) {
-            gauge!("grid_errands_stuck", "kind" => kind.as_str()).set(count as f64);
+        for (kind, count) in self.progress.stuck(self.kind.job_kinds()) {
+            gauge!("grid_errands_stuck", "kind" => kind.0).set(count as f64);
         }
         gauge!("grid_signals_waiting").set(self.progress.waiting(outbox::WEBHOOK_QUEUE) as f64);
     }

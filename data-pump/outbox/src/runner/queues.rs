@@ -181,7 +181,7 @@ mod tests {
         for (queue, expected) in [(plain, 2), (plain.fair(), 1)] {
             let mut queues = Queues::new(Progress::default());
             let profile = JobProfile {
-                kind: JobKind::Payment,
+                kind: JobKind::REQUEST,
                 priority: Priority::Normal,
                 receiver: None,
             };
@@ -208,7 +208,7 @@ mod tests {
         let (progress, slow) = (Progress::default(), QueueSpec::new("slow", 1));
         let mut queues = Queues::new(progress.clone());
         let profile = JobProfile {
-            kind: JobKind::Webhook,
+            kind: JobKind::WEBHOOK,
             priority: Priority::Normal,
             receiver: None,
         };

@@ -331,7 +331,7 @@ mod tests {
         assert_eq!(job_state.failures, 12);
     }
 
-    const KIND: JobKind = JobKind::Refund;
+    const KIND: JobKind = JobKind::REQUEST;
     const PLAIN: JobProfile = JobProfile {
         kind: KIND,
         priority: Priority::Normal,

@@ -17,7 +17,6 @@ use grid::jobs::{self, Job, JobSpec};
 use outbox::outages::MonitoredService;
 use outbox::{JobRunner, Priority, QUEUE_GRACE, QueueSpec, RunningJob, Step, WEBHOOK_QUEUE};
 use processing_unit::Platform;
-use processing_unit::messages::JobKind;
 
 use crate::mail::{CONNECTIONS_MAX, Mailer, drop_if_stale};
 use crate::net::service::Retry;
@@ -182,10 +181,6 @@ impl JobRunner for AppJobRunner {
         self.providers.all.iter().any(|entry| {
             entry.page_failures.is_down(Instant::now()) && entry.page_queue() == Some(queue)
         })
-    }
-
-    fn job_kinds(&self) -> &'static [JobKind] {
-        &JobKind::ALL
     }
 
     /// `provider` is the operator's own, at `payments.provider_url`.

@@ -8,6 +8,7 @@ pub use super::mail_kinds::{MailKind, Priority, Subject};
 use crate::common::named::is_default;
 use crate::domain::message::{self, JobKind};
 use crate::ids::{EventId, HoldId};
+use crate::job_kinds;
 use crate::moment::Moment;
 use crate::money::Money;
 
@@ -74,7 +75,7 @@ impl Mail {
 
 impl message::Task for Mail {
     fn kind(&self) -> JobKind {
-        JobKind::Mail
+        job_kinds::MAIL
     }
 }
 
@@ -277,6 +278,6 @@ pub struct Push {
 
 impl message::Task for Push {
     fn kind(&self) -> JobKind {
-        JobKind::Phone
+        job_kinds::PHONE
     }
 }

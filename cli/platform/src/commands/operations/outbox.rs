@@ -11,7 +11,6 @@ use cli_shared::failure::Failure;
 use cli_shared::output::table;
 use cli_shared::view::ClusterView;
 use outbox::webhooks::Secrets;
-use processing_unit::messages::JobKind;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use uuid::Uuid;
@@ -45,7 +44,7 @@ pub(crate) enum OutboxCommand {
         #[arg(long, conflicts_with = "job")]
         all: bool,
         /// With --all, retry only the jobs of this kind
-        #[arg(long, requires = "all", conflicts_with = "job", value_parser = JobKind::ALL.map(JobKind::as_str))]
+        #[arg(long, requires = "all", conflicts_with = "job")]
         kind: Option<String>,
     },
     /// Stop retrying a job. It counts as failed until `retry` or `drop`

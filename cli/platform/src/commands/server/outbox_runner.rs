@@ -26,7 +26,7 @@ pub(crate) fn start(
     let runner = extension.job_runner(gateway, settings, ticket_key.first())?;
     let webhooks = WebhookSender::new(&settings.signals, Secrets::from_ring(ticket_key))
         .with_services(&settings.services);
-    let (service_names, job_kinds) = (runner.service_names(), runner.job_kinds());
+    let service_names = runner.service_names();
     let pages_url = super::process::advertised_url(settings, gateway.address());
     let outbox = Outbox::new(kind, runner, Some(webhooks)).with_pages_url(pages_url);
     let (services, progress) = (outbox.services(), outbox.progress());
@@ -47,7 +47,6 @@ pub(crate) fn start(
         client,
         services,
         service_names,
-        job_kinds,
         progress,
     };
     Ok((stop.drop_guard(), gauges))
