@@ -3,13 +3,14 @@
 //! A *topic* is what a client subscribes to, such as one auction. The codec finds an event's topic, and serialises the event once
 //! as a [`RingEvent`], which is both delivered and cached for clients that resume.
 
+use std::any::Any;
 use std::fmt::Debug;
 use std::sync::Arc;
 
 use grid_core::Cursor;
 use grid_core::erased::Batch;
 use processing_unit::messages::Audience;
-use processing_unit::{AnyChange, Currency, NoApps, UnitKind, units};
+use processing_unit::{AnyChange, NoApps, UnitKind, units};
 
 use super::ring::RingEvent;
 use super::subscription::{Delivery, IfSlow};
@@ -36,7 +37,7 @@ pub trait EventCodec: Debug + Sync {
     }
 
     /// Serialises an event; `None` if subscribers get no message for it.
-    fn encode(&self, _: &dyn AnyChange, _: EventContext) -> Option<RingEvent> {
+    fn encode(&self, _: &dyn AnyChange, _: EventContext<'_>) -> Option<RingEvent> {
         None
     }
 }
@@ -48,11 +49,13 @@ impl EventCodec for NoApps {
     }
 }
 
+/// What the application's codec needs to know about a topic, beyond its change events. The first subscriber supplies it.
+pub type CodecData = Arc<dyn Any + Send + Sync>;
+
 #[derive(Clone, Copy, Debug)]
-pub struct EventContext {
+pub struct EventContext<'a> {
     pub topic: Topic,
-    /// The topic's currency, if its change events have amounts without one.
-    pub currency: Option<Currency>,
+    pub data: Option<&'a CodecData>,
     pub cursor: Cursor,
     /// The time of the event's log entry, in Unix milliseconds.
     pub at_ms: u64,
@@ -77,7 +80,7 @@ impl dyn EventCodec {
     pub(super) fn ring_event(
         &self,
         change: &dyn AnyChange,
-        context: EventContext,
+        context: EventContext<'_>,
     ) -> Option<RingEvent> {
         let Some(units::Change::Event(event)) = change.as_unit_change() else {
             return self.encode(change, context);

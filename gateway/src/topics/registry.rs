@@ -21,10 +21,10 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use grid::{FeedKeys, KeyLease};
 use grid_core::{Cursor, PartitionId};
-use processing_unit::{AnyChange, Currency, UserId, units};
+use processing_unit::{AnyChange, UserId, units};
 use uuid::Uuid;
 
-use super::codec::{EventCodec, EventContext, NumberedBatch};
+use super::codec::{CodecData, EventCodec, EventContext, NumberedBatch};
 use super::outlet::Outlet;
 use super::ring::{Ring, RingEvent, replay_messages};
 use super::state::StateTopic;
@@ -150,14 +150,14 @@ impl Registry {
     /// so it need not be on the topic's staff.
     pub fn register(
         &mut self,
-        (topic, currency): (Topic, Option<Currency>),
+        (topic, codec_data): (Topic, Option<CodecData>),
         (key, pace): (SubscriberKey, Pace),
         admitted_by_role: bool,
         outlet: Arc<Outlet>,
     ) -> Cursor {
         self.keep_following(topic);
         let position = self.cursor();
-        let new = || Stream::new(currency, position);
+        let new = || Stream::new(codec_data, position);
         let stream = self.streams.entry(topic).or_insert_with(new);
         stream.subscribers.insert(key, pace, outlet);
         match admitted_by_role {
@@ -422,7 +422,7 @@ impl Registry {
         stream.record_change(change, cursor);
         let at = EventContext {
             topic,
-            currency: stream.currency,
+            data: stream.codec_data.as_ref(),
             cursor,
             at_ms,
         };

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::Cursor;
-use processing_unit::{AnyChange, Currency};
+use processing_unit::AnyChange;
 
+use super::codec::CodecData;
 use super::ring::{Mergeable, Ring, RingEvent};
 use super::subscribers::{SubscriberKey, Subscribers};
 use super::units::Watchers;
@@ -16,8 +17,7 @@ pub(super) type Snapshot = Arc<dyn Any + Send + Sync>;
 
 #[derive(Debug)]
 pub(super) struct Stream {
-    /// The currency of amounts in change events that do not carry one.
-    pub(super) currency: Option<Currency>,
+    pub(super) codec_data: Option<CodecData>,
     pub(super) subscribers: Subscribers,
     /// Subscribers whose own role grants access, regardless of the entity's staff list.
     pub(super) admitted_by_role: BTreeSet<SubscriberKey>,
@@ -34,9 +34,9 @@ pub(super) struct Stream {
 
 impl Stream {
     /// Starts tracking a topic after `position`.
-    pub(super) fn new(currency: Option<Currency>, position: Cursor) -> Self {
+    pub(super) fn new(codec_data: Option<CodecData>, position: Cursor) -> Self {
         Self {
-            currency,
+            codec_data,
             subscribers: Subscribers::default(),
             admitted_by_role: BTreeSet::new(),
             watchers: None,

@@ -11,9 +11,9 @@ use std::sync::Arc;
 use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_core::Cursor;
-use processing_unit::{Currency, UserId, units};
+use processing_unit::{UserId, units};
 
-use super::codec::EventContext;
+use super::codec::{CodecData, EventContext};
 use super::hub::Hub;
 use super::outlet::Outlet;
 use super::resume::{
@@ -185,7 +185,7 @@ impl Hub {
     #[async_recursion]
     pub async fn missed(
         &self,
-        (topic, currency): (Topic, Option<Currency>),
+        (topic, data): (Topic, Option<&CodecData>),
         last_seen: ClientCursor,
         registered: Cursor,
         subscriber: &Subscriber,
@@ -206,7 +206,7 @@ impl Hub {
                     }
                     let at = EventContext {
                         topic,
-                        currency,
+                        data,
                         cursor,
                         at_ms: batch.at().as_millis(),
                     };

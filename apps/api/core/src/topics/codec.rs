@@ -40,7 +40,7 @@ impl EventCodec for AppCodec {
         change.downcast().is_some_and(ends_replay)
     }
 
-    fn encode(&self, change: &dyn AnyChange, at: EventContext) -> Option<RingEvent> {
+    fn encode(&self, change: &dyn AnyChange, at: EventContext<'_>) -> Option<RingEvent> {
         ring_event(change.downcast()?, at)
     }
 }
@@ -72,12 +72,12 @@ pub(super) fn ends_replay(change: &Change) -> bool {
 }
 
 /// Serialises a change for its topic; `None` if it produces no message.
-pub(super) fn ring_event(change: &Change, at: EventContext) -> Option<RingEvent> {
+pub(super) fn ring_event(change: &Change, at: EventContext<'_>) -> Option<RingEvent> {
     let (topic, cursor, at_ms) = (at.topic, at.cursor, at.at_ms);
     let delivery = |json: &[u8]| Delivery::new((topic, cursor), json, IfSlow::Wait);
     match change {
         Change::Auction(change) => {
-            let currency = at.currency?;
+            let currency: app_rules::Currency = *at.data?.downcast_ref()?;
             let delivery = |own| {
                 Some(delivery(&auction_message(
                     change, currency, cursor, at_ms, own,

@@ -167,14 +167,16 @@ impl AppTopics {
             }
         };
         let topic = auction_topic(id);
+        // An auction's change events have amounts without their currency.
+        let currency: gateway::topics::codec::CodecData = Arc::new(currency);
         let registered = hub.registry_of(id).register(
-            (topic, Some(currency)),
+            (topic, Some(currency.clone())),
             (subscriber.key, subscriber.pace),
             false,
             Arc::clone(&subscriber.outlet),
         );
         let head = hub.head(subscriber, topic, subscriber.pace);
-        let missed = |seen| hub.missed((topic, Some(currency)), seen, registered, subscriber);
+        let missed = |seen| hub.missed((topic, Some(&currency)), seen, registered, subscriber);
         let mut messages = match hub.resume(head, start, missed).await? {
             Resumed::Replayed(opening) => return Ok(opening),
             Resumed::NeedsSnapshot(messages) => messages,

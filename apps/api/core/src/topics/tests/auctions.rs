@@ -25,14 +25,14 @@ fn every_subscriber_gets_an_auction_event_and_its_owner_a_personal_version() {
     let (anna, ben) = (outlet(), outlet());
     registry.restart(7);
     let from = registry.register(
-        (auction_topic(ID), Some(euro)),
+        (auction_topic(ID), Some(Arc::new(euro))),
         at_once(ANNA, 1),
         false,
         Arc::clone(&anna),
     );
     assert_eq!(from, Cursor::after_entry(PartitionId(3), 7));
     registry.register(
-        (auction_topic(ID), Some(euro)),
+        (auction_topic(ID), Some(Arc::new(euro))),
         at_once(BEN, 2),
         false,
         Arc::clone(&ben),
@@ -59,7 +59,7 @@ fn a_feed_restart_disconnects_all_subscribers() {
     let euro = Currency::from_code("EUR").expect("known");
     let anna = outlet();
     registry.register(
-        (auction_topic(ID), Some(euro)),
+        (auction_topic(ID), Some(Arc::new(euro))),
         at_once(ANNA, 1),
         false,
         Arc::clone(&anna),
@@ -74,7 +74,7 @@ fn recent_events_stay_cached_after_the_last_subscriber_leaves() {
     let mut registry = Registry::new(PartitionId(0), "epoch", &AppCodec);
     let euro = Currency::from_code("EUR").expect("known");
     let from = registry.register(
-        (auction_topic(ID), Some(euro)),
+        (auction_topic(ID), Some(Arc::new(euro))),
         at_once(BEN, 1),
         false,
         outlet(),
@@ -88,7 +88,7 @@ fn recent_events_stay_cached_after_the_last_subscriber_leaves() {
         "the second event has no subscriber"
     );
     registry.register(
-        (auction_topic(ID), Some(euro)),
+        (auction_topic(ID), Some(Arc::new(euro))),
         at_once(ANNA, 2),
         false,
         outlet(),

@@ -41,7 +41,7 @@ fn watcher(registry: &mut Registry, user: UserId, pace: Pace) -> Arc<Outlet> {
     let euro = Currency::from_code("EUR").expect("known");
     let outlet = outlet();
     registry.register(
-        (auction_topic(ID), Some(euro)),
+        (auction_topic(ID), Some(Arc::new(euro))),
         ((user, 1), pace),
         false,
         Arc::clone(&outlet),
