@@ -21,7 +21,7 @@ use crate::history::{HistoryError, StoredHistory};
 use crate::projections::changes::ChangeRow;
 use crate::projections::rows::{Refill, Rows};
 use crate::projections::values::LoggedChange;
-use crate::reports::catalogue::{PLATFORM_REPORTS, Report};
+use crate::reports::catalogue::{IdFilter, PLATFORM_REPORTS, Report};
 use crate::verify::{SqlRecord, Verifier};
 
 /// A file's name without `.sql`, and its text.
@@ -141,6 +141,11 @@ pub trait SqlApplication: Debug + Send + Sync {
     /// All reports, in the order in which they are listed to users.
     fn reports(&self) -> Chain<Iter<'static, Report>, Iter<'static, Report>> {
         self.schema().reports.iter().chain(PLATFORM_REPORTS)
+    }
+
+    /// Every filter that a report has.
+    fn report_filters(&self) -> &'static [IdFilter] {
+        &[]
     }
 
     fn report(&self, name: &str) -> Option<&'static Report> {

@@ -120,6 +120,10 @@ impl SqlApplication for Apps {
         Some((purchases::DELETE_EXPIRED, settings.retention_purchases_days))
     }
 
+    fn report_filters(&self) -> &'static [data_pump::reports::IdFilter] {
+        crate::reports::FILTERS
+    }
+
     fn sale_queries(&self) -> Option<data_pump::standby::SaleQueries> {
         macro_rules! tickets_where {
             ($condition:literal) => {

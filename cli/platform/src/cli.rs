@@ -37,6 +37,9 @@ pub fn definition(apps: &dyn CliApplication) -> clap::Command {
         |retry: clap::Command| retry.mut_arg("kind", |kind| kind.value_parser(job_kinds));
     let grid = Cli::command()
         .version(&*version.leak())
+        .mut_subcommand("report", |command| {
+            report::with_filters(apps.sql(), command)
+        })
         .mut_subcommand("outbox", |outbox| {
             outbox.mut_subcommand("retry", with_kinds)
         });
@@ -50,7 +53,6 @@ pub fn definition(apps: &dyn CliApplication) -> clap::Command {
 fn hide_app_options(command: clap::Command) -> clap::Command {
     let hidden: &[&str] = match command.get_name() {
         "node" | "gateway" => &["payments", "mail"],
-        "report" => &["event", "auction", "sale"],
         "replay" => &["lot", "viewer"],
         "resync" => &["entity"],
         _ => &[],

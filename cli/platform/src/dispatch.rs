@@ -81,7 +81,7 @@ async fn dispatch(
         Command::Outbox(command) | Command::Errands(command) => {
             operations::outbox::run(&context, command).await
         }
-        Command::Report(args) => sql::report::run(build, &context, args).await,
+        Command::Report(args) => sql::report::run(build, &context, args, matches).await,
         Command::Replay(args) => match args.unit_entity() {
             Some(entity) => sql::replay::of_unit(build.apps.sql(), &context, &args, entity).await,
             // A build with the applications has parsed this as one of their commands.

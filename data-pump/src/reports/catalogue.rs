@@ -1,5 +1,17 @@
 //! The description of a report, and the platform's reports.
 
+/// Narrows reports to the rows of one of the application's entities.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct IdFilter {
+    /// The option of `grid report`, and the parameter of the console's routes.
+    pub name: &'static str,
+    /// It has a UUID.
+    pub column: &'static str,
+    /// With its article, for errors.
+    pub noun: &'static str,
+    pub help: &'static str,
+}
+
 /// A report: an SQL view, with its supported filters and its chart.
 #[derive(Clone, Copy, Debug)]
 pub struct Report {
@@ -7,12 +19,8 @@ pub struct Report {
     pub name: &'static str,
     /// A one-line description for users.
     pub description: &'static str,
-    /// Whether the report can be filtered by event: its view has a column `event_id`.
-    pub by_event: bool,
-    /// Whether the report can be filtered by auction: its view has a column `auction_id`.
-    pub by_auction: bool,
-    /// Whether the report can be filtered by sale with lots: its view has a column `sale_id`.
-    pub by_sale: bool,
+    /// The filters whose columns the view has.
+    pub filters: &'static [IdFilter],
     /// The column that [`Selection::since_ms`](super::Selection::since_ms) compares with.
     pub time_column: Option<&'static str>,
     /// How to draw the report, if a chart is useful.
@@ -39,8 +47,8 @@ pub enum Chart {
         value: &'static str,
         /// The column with the series' name.
         series: &'static str,
-        /// The column that distinguishes series with the same name.
-        id: &'static str,
+        /// The columns that distinguish series with the same name. The first with a value counts.
+        ids: &'static [&'static str],
     },
     /// One stacked bar per row.
     Bars {
@@ -48,7 +56,7 @@ pub enum Chart {
         labels: &'static [&'static str],
         /// The columns with the bar's segments.
         values: &'static [&'static str],
-        /// The unit of the values, such as `seats`.
+        /// The unit of the values, such as `requests`.
         unit: &'static str,
         /// A column, such as the currency, that must be equal in all rows for the bars to be comparable.
         same: Option<&'static str>,
@@ -62,9 +70,7 @@ macro_rules! report {
         $crate::reports::Report {
             name: $name,
             description: "",
-            by_event: false,
-            by_auction: false,
-            by_sale: false,
+            filters: &[],
             time_column: None,
             chart: None,
             sql: include_str!(concat!(

@@ -17,7 +17,7 @@ mod plain_csv;
 mod query;
 mod role;
 
-pub use catalogue::{Chart, Report};
+pub use catalogue::{Chart, IdFilter, Report};
 pub use install::install_views;
 pub(crate) use install::{LOCK_VIEWS, YIELD_TO_READERS};
 pub use query::{

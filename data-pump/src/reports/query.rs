@@ -12,7 +12,7 @@ use sqlx::{
 };
 use uuid::Uuid;
 
-use super::catalogue::Report;
+use super::catalogue::{IdFilter, Report};
 use super::install::is_current;
 use super::plain_csv::CsvEscaper;
 use crate::application::SqlApplication;
@@ -29,12 +29,8 @@ const INSUFFICIENT_PRIVILEGE: &str = "42501";
 /// Filters for a report. The default selects all rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Selection {
-    /// Rows of this event only.
-    pub event_id: Option<Uuid>,
-    /// Rows of this auction only.
-    pub auction_id: Option<Uuid>,
-    /// Rows of this sale with lots only.
-    pub sale_id: Option<Uuid>,
+    /// Only the rows of these entities.
+    pub ids: Vec<(IdFilter, Uuid)>,
     /// Rows from this time on, in milliseconds since the Unix epoch. The minute, day or month that contains it is included whole.
     pub since_ms: Option<i64>,
     /// The time zone of times, days and months, such as `Europe/Berlin`. The default is UTC.
@@ -102,7 +98,7 @@ pub enum ReportError {
     #[error("the report `{}` cannot be narrowed by {filter}: {}", .report.name, supported_filters(.report))]
     UnsupportedFilter {
         report: &'static Report,
-        /// The unsupported filter: an event, an auction, a sale or a time.
+        /// As in "a time".
         filter: &'static str,
     },
     /// The database has no such view: no node of this build has written to it yet.
@@ -126,16 +122,8 @@ pub enum ReportError {
 }
 
 fn supported_filters(report: &Report) -> String {
-    let filters = [
-        (report.by_event, "an event"),
-        (report.by_auction, "an auction"),
-        (report.by_sale, "a sale"),
-        (report.time_column.is_some(), "a time"),
-    ];
-    let supported: Vec<&str> = filters
-        .iter()
-        .filter_map(|(is_supported, name)| is_supported.then_some(*name))
-        .collect();
+    let nouns = report.filters.iter().map(|filter| filter.noun);
+    let supported = Vec::from_iter(nouns.chain(report.time_column.map(|_| "a time")));
     if supported.is_empty() {
         "it has no filters".to_owned()
     } else {
@@ -157,21 +145,11 @@ pub fn statement(
     let report = application.report(name).ok_or_else(unknown)?;
     let unsupported = |filter| ReportError::UnsupportedFilter { report, filter };
     let mut conditions = Vec::new();
-    for (id, is_supported, column, filter) in [
-        (selection.event_id, report.by_event, "event_id", "an event"),
-        (
-            selection.auction_id,
-            report.by_auction,
-            "auction_id",
-            "an auction",
-        ),
-        (selection.sale_id, report.by_sale, "sale_id", "a sale"),
-    ] {
-        let Some(id) = id else { continue };
-        if !is_supported {
-            return Err(unsupported(filter));
+    for (filter, id) in &selection.ids {
+        if !report.filters.contains(filter) {
+            return Err(unsupported(filter.noun));
         }
-        conditions.push(format!("{column} = '{id}'::uuid"));
+        conditions.push(format!("{} = '{id}'::uuid", filter.column));
     }
     if let Some(since_ms) = selection.since_ms {
         let column = report.time_column.ok_or_else(|| unsupported("a time"))?;

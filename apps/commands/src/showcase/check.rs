@@ -41,7 +41,7 @@ fn compare(ledger: &[Purchase], holders: &[Holder]) -> anyhow::Result<()> {
 /// The number of purchases whose tickets are not all in the database.
 async fn missing_in_sql(url: &str, event_id: Uuid, ledger: &[Purchase]) -> anyhow::Result<usize> {
     let selection = Selection {
-        event_id: Some(event_id),
+        ids: vec![(app_sql::reports::BY_EVENT, event_id)],
         ..Selection::default()
     };
     let table = reports::run(&app_sql::Apps, url, "purchase_log", &selection).await?;

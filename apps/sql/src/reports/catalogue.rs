@@ -1,13 +1,33 @@
 //! The list of reports, with their filters and charts.
 
 use data_pump::report;
-use data_pump::reports::{Chart, Report};
+use data_pump::reports::{Chart, IdFilter, Report};
+
+pub const BY_EVENT: IdFilter = IdFilter {
+    name: "event",
+    column: "event_id",
+    noun: "an event",
+    help: "Include only this event's rows",
+};
+pub(crate) const BY_AUCTION: IdFilter = IdFilter {
+    name: "auction",
+    column: "auction_id",
+    noun: "an auction",
+    help: "Include only this auction's rows",
+};
+pub(crate) const BY_SALE: IdFilter = IdFilter {
+    name: "sale",
+    column: "sale_id",
+    noun: "a sale",
+    help: "Include only the rows of this sale with lots",
+};
+pub(crate) const FILTERS: &[IdFilter] = &[BY_EVENT, BY_AUCTION, BY_SALE];
 
 /// In the order in which they are listed to users.
 pub(crate) const REPORTS: &[Report] = &[
     Report {
         description: "seats sold, held and free, buyers and revenue of every event",
-        by_event: true,
+        filters: &[BY_EVENT],
         chart: Some(Chart::Bars {
             labels: &["name"],
             values: &["sold", "held", "available"],
@@ -18,7 +38,7 @@ pub(crate) const REPORTS: &[Report] = &[
     },
     Report {
         description: "the same by section, with its price",
-        by_event: true,
+        filters: &[BY_EVENT],
         chart: Some(Chart::Bars {
             labels: &["event", "section"],
             values: &["sold", "held", "available"],
@@ -29,19 +49,19 @@ pub(crate) const REPORTS: &[Report] = &[
     },
     Report {
         description: "tickets and revenue of every event, minute by minute",
-        by_event: true,
+        filters: &[BY_EVENT],
         time_column: Some("minute"),
         chart: Some(Chart::Timeline {
             at: "minute",
             value: "tickets",
             series: "event",
-            id: "event_id",
+            ids: &["event_id"],
         }),
         ..report!("sales_by_minute")
     },
     Report {
         description: "revenue by event, section and price, the largest first",
-        by_event: true,
+        filters: &[BY_EVENT],
         chart: Some(Chart::Bars {
             labels: &["event", "section", "price"],
             values: &["revenue"],
@@ -52,7 +72,7 @@ pub(crate) const REPORTS: &[Report] = &[
     },
     Report {
         description: "outcomes of holds, and how long buyers took to pay",
-        by_event: true,
+        filters: &[BY_EVENT],
         chart: Some(Chart::Bars {
             labels: &["event"],
             values: &["confirmed", "released", "expired", "running"],
@@ -63,30 +83,29 @@ pub(crate) const REPORTS: &[Report] = &[
     },
     Report {
         description: "every seat that is still for sale, with its price",
-        by_event: true,
+        filters: &[BY_EVENT],
         ..report!("unsold_seats")
     },
     Report {
         description: "a map of every row: # sold, + held, . free, o held back, x taken out",
-        by_event: true,
+        filters: &[BY_EVENT],
         ..report!("seat_occupancy")
     },
     Report {
         description: "every purchase with its buyer, time, amount and payment; latest first",
-        by_event: true,
+        filters: &[BY_EVENT],
         time_column: Some("sold_at"),
         ..report!("purchase_log")
     },
     Report {
         description: "counter sales by day, cashier and payment method; latest first",
-        by_event: true,
+        filters: &[BY_EVENT],
         time_column: Some("day"),
         ..report!("counter_sales")
     },
     Report {
         description: "every payment, refund and payout that staff booked by hand; latest first",
-        by_event: true,
-        by_sale: true,
+        filters: &[BY_EVENT, BY_SALE],
         time_column: Some("at"),
         ..report!("manual_bookings")
     },
@@ -97,57 +116,55 @@ pub(crate) const REPORTS: &[Report] = &[
     },
     Report {
         description: "the host's share of every event's revenue, after refunds, fees and commission",
-        by_event: true,
+        filters: &[BY_EVENT],
         time_column: Some("starts_at"),
         ..report!("host_settlements")
     },
     Report {
         description: "tax on ticket orders less refunds, by month, event and rate",
-        by_event: true,
+        filters: &[BY_EVENT],
         time_column: Some("month"),
         ..report!("ticket_tax")
     },
     Report {
         description: "every attempt to hold, buy, return or transfer, rejected ones too, with its network address",
-        by_event: true,
+        filters: &[BY_EVENT],
         time_column: Some("at"),
         ..report!("purchase_attempts")
     },
     Report {
         description: "every auction: its outcome, highest bid and winner, latest first",
-        by_auction: true,
+        filters: &[BY_AUCTION],
         time_column: Some("ends_at"),
         ..report!("auction_results")
     },
     Report {
         description: "ended auctions and lots against their estimates",
-        by_sale: true,
-        by_auction: true,
+        filters: &[BY_AUCTION, BY_SALE],
         time_column: Some("ended_at"),
         ..report!("hammer_against_estimate")
     },
     Report {
         description: "every bid of single auctions, in order",
-        by_auction: true,
+        filters: &[BY_AUCTION],
         time_column: Some("at"),
         ..report!("bid_history")
     },
     Report {
         description: "every bid on the lots of sales, in order",
-        by_sale: true,
+        filters: &[BY_SALE],
         time_column: Some("at"),
         ..report!("lot_bids")
     },
     Report {
         description: "bids of every auction and sale, minute by minute",
-        by_sale: true,
-        by_auction: true,
+        filters: &[BY_AUCTION, BY_SALE],
         time_column: Some("minute"),
         chart: Some(Chart::Timeline {
             at: "minute",
             value: "bids",
             series: "title",
-            id: "auction_id",
+            ids: &["auction_id", "sale_id"],
         }),
         ..report!("bids_by_minute")
     },
@@ -158,58 +175,57 @@ pub(crate) const REPORTS: &[Report] = &[
     },
     Report {
         description: "bidding that a person should look at, with the reason; no proof of anything",
-        by_auction: true,
+        filters: &[BY_AUCTION],
         time_column: Some("at"),
         ..report!("suspicious_bidding")
     },
     Report {
         description: "the lots of sales and single auctions together, latest end first",
-        by_sale: true,
-        by_auction: true,
+        filters: &[BY_AUCTION, BY_SALE],
         time_column: Some("ends_at"),
         ..report!("all_lots")
     },
     Report {
         description: "every sale with lots: how many sold, for how much, to how many",
-        by_sale: true,
+        filters: &[BY_SALE],
         time_column: Some("ends_at"),
         ..report!("sale_results")
     },
     Report {
         description: "the proceeds of every seller's lots, by sale",
-        by_sale: true,
+        filters: &[BY_SALE],
         ..report!("seller_accounts")
     },
     Report {
         description: "the proceeds and payouts of every consignor, by sale",
-        by_sale: true,
+        filters: &[BY_SALE],
         ..report!("consignor_accounts")
     },
     Report {
         description: "a sale's money by its postings, against its invoices and settlements",
-        by_sale: true,
+        filters: &[BY_SALE],
         ..report!("sale_books")
     },
     Report {
         description: "tax on invoices and commission by month, sale, rule and rate, split by who owes it",
-        by_sale: true,
+        filters: &[BY_SALE],
         time_column: Some("month"),
         ..report!("tax_by_rate")
     },
     Report {
         description: "bidders of sales whom a person should look at, with the reason and the replay; no proof of anything",
-        by_sale: true,
+        filters: &[BY_SALE],
         time_column: Some("at"),
         ..report!("shills_and_rings")
     },
     Report {
         description: "how many came to each waiting room, got in, bought and gave up",
-        by_event: true,
+        filters: &[BY_EVENT],
         ..report!("waiting_rooms")
     },
     Report {
         description: "the same minute by minute",
-        by_event: true,
+        filters: &[BY_EVENT],
         time_column: Some("minute"),
         ..report!("waiting_room_minutes")
     },

@@ -5,5 +5,6 @@ mod person;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use catalogue::REPORTS;
+pub use catalogue::BY_EVENT;
+pub(crate) use catalogue::{FILTERS, REPORTS};
 pub use person::personal_data;

@@ -80,16 +80,21 @@ fn shortened(label: &str) -> String {
     }
 }
 
-/// Buckets the table by time. `names` are the columns of the time, count, series name and series ID.
+/// Buckets the table by time. `names` are the columns of the time, count and series name.
 pub(super) fn timeline(
     table: &ReportTable,
-    names: [&str; 4],
+    names: [&str; 3],
+    id_columns: &[&str],
     hint: &'static str,
 ) -> Result<Timeline, ChartError> {
-    let [at, value, series, id] = names;
+    let [at, value, series] = names;
     let minutes = minutes(table, at)?;
     let counts = numbers(table, value)?;
-    let (names, ids) = (column(table, series)?, column(table, id)?);
+    let names = column(table, series)?;
+    let ids: Vec<_> = id_columns
+        .iter()
+        .filter_map(|name| column(table, name).ok())
+        .collect();
     let (Some(first), Some(last)) = (minutes.iter().min(), minutes.iter().max()) else {
         return Err(ChartError::Empty);
     };
@@ -101,11 +106,9 @@ pub(super) fn timeline(
     let bar_of = |minute: i64| minute.div_euclid(bar_minutes) * bar_minutes;
 
     let mut by_id: BTreeMap<&str, usize> = BTreeMap::new();
-    // In a report of bids, the rows of a sale have no auction ID.
-    let sales = column(table, "sale_id").unwrap_or_default();
     let mut all: Vec<(String, BTreeMap<i64, f64>)> = Vec::new();
     for (row, (&minute, &count)) in minutes.iter().zip(&counts).enumerate() {
-        let id = ids[row].or_else(|| *sales.get(row)?).unwrap_or_default();
+        let id = ids.iter().find_map(|ids| ids[row]).unwrap_or_default();
         let place = *by_id.entry(id).or_insert_with(|| {
             all.push((shortened(names[row].unwrap_or(id)), BTreeMap::new()));
             all.len() - 1
@@ -223,14 +226,14 @@ mod tests {
 
     #[test]
     fn minutes_are_merged_until_the_bars_fit() {
-        let names = ["minute", "bids", "title", "auction_id"];
-        let short = timeline(&day(&[100, 101, 160]), names, "").expect("drawn");
+        let (names, ids) = (["minute", "bids", "title"], ["auction_id"]);
+        let short = timeline(&day(&[100, 101, 160]), names, &ids, "").expect("drawn");
         assert_eq!(
             (short.bar_minutes, short.first_minute, short.end_minute),
             (1, 100, 161)
         );
 
-        let long = timeline(&day(&[101, 104, 105, 700]), names, "").expect("drawn");
+        let long = timeline(&day(&[101, 104, 105, 700]), names, &ids, "").expect("drawn");
         assert_eq!(
             (long.bar_minutes, long.first_minute, long.end_minute),
             (5, 100, 705)

@@ -25,7 +25,7 @@ pub enum ChartError {
     Empty,
     /// The report has too many rows or series for a legible chart.
     #[error(
-        "{found} {what} are too many for a chart, {max} at most: narrow it, for example with {hint}"
+        "{found} {what} are too many for a chart, {max} at most: narrow it, for example with --{hint}"
     )]
     TooMany {
         /// The plural noun for the message, such as "rows".
@@ -37,7 +37,7 @@ pub enum ChartError {
     },
     /// The rows have different units.
     #[error(
-        "the rows differ in {column} and cannot be compared in one chart: narrow it with {hint}"
+        "the rows differ in {column} and cannot be compared in one chart: narrow it with --{hint}"
     )]
     Mixed {
         /// The unit's column.
@@ -56,13 +56,7 @@ fn checked(
     table: &ReportTable,
 ) -> Result<(Chart, &'static str), ChartError> {
     let chart = report.chart.ok_or(ChartError::NoPicture(report.name))?;
-    let hint = match report {
-        Report { by_event: true, .. } => "--event",
-        Report {
-            by_auction: true, ..
-        } => "--auction",
-        _ => "--since",
-    };
+    let hint = report.filters.first().map_or("since", |filter| filter.name);
     if table.is_truncated {
         return Err(ChartError::TooMany {
             what: "rows",
@@ -85,9 +79,9 @@ pub(crate) fn series(report: &'static Report, table: &ReportTable) -> Result<Val
             at,
             value,
             series,
-            id,
+            ids,
         } => {
-            let timeline = bars::timeline(table, [at, value, series, id], hint)?;
+            let timeline = bars::timeline(table, [at, value, series], ids, hint)?;
             let minutes = timeline.first_minute..timeline.end_minute;
             let minutes: Vec<i64> = minutes.step_by(timeline.bar_minutes as usize).collect();
             let series = timeline.series.iter().map(|(name, counts)| {
@@ -125,9 +119,9 @@ pub fn svg(report: &'static Report, table: &ReportTable) -> Result<String, Chart
             at,
             value,
             series,
-            id,
+            ids,
         } => {
-            let timeline = bars::timeline(table, [at, value, series, id], hint)?;
+            let timeline = bars::timeline(table, [at, value, series], ids, hint)?;
             Ok(draw::timeline(&title, value, &timeline))
         }
         Chart::Bars {

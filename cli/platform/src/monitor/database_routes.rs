@@ -13,7 +13,6 @@ use data_pump::pump::{DeadLetterFilter, PumpOperator};
 use data_pump::reports::{self, ColumnKind, ReportError, Selection};
 use futures_util::TryFutureExt as _;
 use gateway::AdminError;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -28,26 +27,24 @@ const CSV_BYTES_MAX: usize = 32 << 20;
 const DEAD_LETTERS_MAX: u32 = 100;
 
 type Shared = State<Arc<Monitor>>;
-type Filters = Result<Query<Filter>, QueryRejection>;
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Filter {
-    event: Option<Uuid>,
-    auction: Option<Uuid>,
-    sale: Option<Uuid>,
-    since_ms: Option<i64>,
-}
+type Filters = Result<Query<Vec<(String, String)>>, QueryRejection>;
 
 fn selection(monitor: &Monitor, name: &str, filters: Filters) -> Result<Selection, AdminError> {
-    let Query(filter) = filters.map_err(|error| AdminError::BadRequest(error.body_text()))?;
-    let selection = Selection {
-        event_id: filter.event,
-        auction_id: filter.auction,
-        sale_id: filter.sale,
-        since_ms: filter.since_ms,
-        ..Selection::default()
-    };
+    let Query(parameters) = filters.map_err(|error| AdminError::BadRequest(error.body_text()))?;
+    let (mut selection, known) = (Selection::default(), monitor.apps.sql().report_filters());
+    for (parameter, value) in parameters {
+        let wrong = |rule: &str| AdminError::BadRequest(format!("`{parameter}` {rule}"));
+        if let Some(filter) = known.iter().find(|filter| filter.name == parameter) {
+            let id = value.parse().map_err(|_| wrong("must be a UUID"))?;
+            selection.ids.push((*filter, id));
+        } else if parameter == "since_ms" && selection.since_ms.is_none() {
+            selection.since_ms = Some(value.parse().map_err(|_| wrong("must be a whole number"))?);
+        } else {
+            return Err(wrong(
+                "is unknown or repeated: the list of reports has their filters",
+            ));
+        }
+    }
     selection
         .check(monitor.apps.sql(), name)
         .map_err(report_error)?;
@@ -89,16 +86,8 @@ async fn limited<T>(
 
 pub(super) async fn list_reports(State(monitor): Shared) -> Json<Value> {
     let described = monitor.apps.sql().reports().map(|report| {
-        let filters = [
-            ("event", report.by_event),
-            ("auction", report.by_auction),
-            ("sale", report.by_sale),
-            ("since_ms", report.time_column.is_some()),
-        ];
-        let filters: Vec<_> = filters
-            .into_iter()
-            .filter_map(|(name, is_taken)| is_taken.then_some(name))
-            .collect();
+        let ids = report.filters.iter().map(|filter| filter.name);
+        let filters = Vec::from_iter(ids.chain(report.time_column.map(|_| "since_ms")));
         json!({"name": report.name, "description": report.description, "filters": filters})
     });
     Json(described.collect())

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use sqlx::{Connection, Executor};
 
 use super::results::rows;
+use crate::reports::catalogue::BY_SALE;
 use crate::tests::fixtures::{TestDatabase, entry, id, open, write};
 
 const SALES: [u128; 2] = [41, 42];
@@ -154,7 +155,7 @@ async fn shills_and_rings_are_flagged_with_their_replays_and_keen_bidders_are_no
     ];
     assert_eq!(found.iter().map(summary).collect::<Vec<_>>(), expected);
     let of_second = Selection {
-        sale_id: Some(second),
+        ids: vec![(BY_SALE, second)],
         ..Selection::default()
     };
     assert_eq!(

@@ -4,11 +4,12 @@ use data_pump::reports::{Selection, statement};
 use uuid::Uuid;
 
 use crate::Apps;
+use crate::reports::catalogue::{BY_AUCTION, BY_EVENT};
 
 #[test]
 fn a_selection_becomes_conditions() {
     let selection = Selection {
-        event_id: Some(Uuid::from_u128(5)),
+        ids: vec![(BY_EVENT, Uuid::from_u128(5))],
         since_ms: Some(1_000),
         ..Selection::default()
     };
@@ -24,7 +25,7 @@ fn a_selection_becomes_conditions() {
 #[test]
 fn an_unsupported_filter_is_rejected_with_the_supported_ones() {
     let by_auction = Selection {
-        auction_id: Some(Uuid::from_u128(1)),
+        ids: vec![(BY_AUCTION, Uuid::from_u128(1))],
         ..Selection::default()
     };
     let refused = |name, selection: &Selection| match statement(&Apps, name, selection, None) {

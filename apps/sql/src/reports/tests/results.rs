@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::fixtures::{self, history};
 use crate::Apps;
+use crate::reports::catalogue::{BY_AUCTION, BY_EVENT, BY_SALE};
 use crate::tests::fixtures::{NINE_MS, TestDatabase, id, placed};
 
 /// A database with the tables, the views and the whole history. The connection is closed afterwards, because the embedded
@@ -118,9 +119,9 @@ pub(crate) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
         ],
     );
     // The history has no sale with lots: see the module `auctions`, and the tests of `grid`.
-    let of_sales = Apps
-        .reports()
-        .filter(|report| report.by_sale && !report.by_auction);
+    let of_sales = Apps.reports().filter(|report| {
+        report.filters.contains(&BY_SALE) && !report.filters.contains(&BY_AUCTION)
+    });
     rows.extend(of_sales.map(|report| (report.name, Vec::new())));
     // Refunds, fees and tax are in `crate::tests::refill`.
     rows.insert(
@@ -423,11 +424,11 @@ fn check_lag(found: &[String]) {
 /// Checks each filter of each report against the unfiltered rows.
 async fn check_filters(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>) {
     let by_event = Selection {
-        event_id: Some(id(5)),
+        ids: vec![(BY_EVENT, id(5))],
         ..Selection::default()
     };
     let by_auction = Selection {
-        auction_id: Some(id(33)),
+        ids: vec![(BY_AUCTION, id(33))],
         ..Selection::default()
     };
     let never = Selection {
@@ -436,7 +437,7 @@ async fn check_filters(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&s
     };
     for report in Apps.reports() {
         let all = expected.get(report.name).into_iter().flatten();
-        if report.by_event {
+        if report.filters.contains(&BY_EVENT) {
             let of_event: Vec<&str> = all
                 .clone()
                 .copied()
@@ -445,7 +446,7 @@ async fn check_filters(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&s
             assert!(!of_event.is_empty(), "{}", report.name);
             assert_eq!(rows(database, report.name, &by_event).await, of_event);
         }
-        if report.by_auction {
+        if report.filters.contains(&BY_AUCTION) {
             let of_auction: Vec<&str> = all.copied().filter(|row| row.contains("|#33")).collect();
             assert!(!of_auction.is_empty(), "{}", report.name);
             assert_eq!(rows(database, report.name, &by_auction).await, of_auction);
@@ -500,7 +501,7 @@ async fn check_filters(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&s
 async fn check_csv(database: &TestDatabase) {
     let mut csv = Vec::new();
     let by_event = Selection {
-        event_id: Some(id(6)),
+        ids: vec![(BY_EVENT, id(6))],
         ..Selection::default()
     };
     write_csv(

@@ -42,17 +42,19 @@ async fn every_view_and_column_has_a_comment() {
     for report in Apps.reports() {
         let columns = &columns[&report.view()];
         let has = |column: &str| columns.contains(column);
-        assert_eq!(has("event_id"), report.by_event, "{}", report.name);
-        assert_eq!(has("auction_id"), report.by_auction, "{}", report.name);
-        assert_eq!(has("sale_id"), report.by_sale, "{}", report.name);
+        let filters = Apps
+            .report_filters()
+            .iter()
+            .filter(|filter| has(filter.column));
+        assert!(filters.eq(report.filters), "{}", report.name);
         assert!(report.time_column.is_none_or(has), "{}", report.name);
         let drawn = match report.chart {
             Some(Chart::Timeline {
                 at,
                 value,
                 series,
-                id,
-            }) => vec![at, value, series, id],
+                ids,
+            }) => [&[at, value, series], ids].concat(),
             Some(Chart::Bars {
                 labels,
                 values,

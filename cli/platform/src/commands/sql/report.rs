@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use clap::Args;
+use clap::{Arg, ArgMatches, Args};
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::{counted, table};
@@ -14,7 +14,7 @@ use comfy_table::CellAlignment;
 use data_pump::SqlApplication;
 use data_pump::database::owner;
 use data_pump::reports::{
-    self, ColumnKind, REPORT_ROWS_MAX, Report, ReportError, ReportTable, Selection,
+    self, ColumnKind, IdFilter, REPORT_ROWS_MAX, Report, ReportError, ReportTable, Selection,
 };
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -38,15 +38,6 @@ const ROWS_DEFAULT: u32 = 100;
 pub(crate) struct ReportArgs {
     /// Report name; omit it to list all reports
     pub(crate) name: Option<String>,
-    /// Include only this event's rows
-    #[arg(long, value_name = "ID", requires = "name")]
-    event: Option<Uuid>,
-    /// Include only this auction's rows
-    #[arg(long, value_name = "ID", requires = "name")]
-    auction: Option<Uuid>,
-    /// Include only the rows of this sale with lots
-    #[arg(long, value_name = "ID", requires = "name")]
-    sale: Option<Uuid>,
     /// Include only rows from this point on: a time (2026-03-01T09:00Z), a date, or an age (90m, 7d). The minute, day or
     /// month that contains it is included whole
     #[arg(long, value_name = "TIME", requires = "name", value_parser = Moment::from_str)]
@@ -74,6 +65,18 @@ pub(crate) struct ReportArgs {
     database_url: Option<String>,
 }
 
+/// Adds an option for each of the applications' filters.
+pub(crate) fn with_filters(sql: &dyn SqlApplication, report: clap::Command) -> clap::Command {
+    report.args(sql.report_filters().iter().map(|filter| {
+        let option = Arg::new(filter.name).long(filter.name).help(filter.help);
+        option
+            .value_name("ID")
+            .value_parser(Uuid::from_str)
+            .requires("name")
+            .display_order(0)
+    }))
+}
+
 /// Rejects abbreviations such as CET, which PostgreSQL reads without daylight saving time.
 fn named_zone(name: &str) -> Result<TimeZone, &'static str> {
     let is_name = name.contains('/') || name.eq_ignore_ascii_case("UTC");
@@ -82,7 +85,12 @@ fn named_zone(name: &str) -> Result<TimeZone, &'static str> {
 }
 
 /// Runs the named report, or lists all reports.
-pub(crate) async fn run(build: Build, context: &Context, args: ReportArgs) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    build: Build,
+    context: &Context,
+    args: ReportArgs,
+    matches: &ArgMatches,
+) -> anyhow::Result<()> {
     let sql = build.apps.sql();
     let Some(name) = &args.name else {
         return list(sql, context);
@@ -100,10 +108,10 @@ pub(crate) async fn run(build: Build, context: &Context, args: ReportArgs) -> an
         .since
         .map(|since| since.timestamp_in("--since", grid::time::now_utc(), &zone))
         .transpose()?;
+    let (options, filters) = (matches.subcommand_matches("report"), sql.report_filters());
+    let given = |filter: &IdFilter| Some((*filter, *options?.get_one(filter.name)?));
     let mut selection = Selection {
-        event_id: args.event,
-        auction_id: args.auction,
-        sale_id: args.sale,
+        ids: filters.iter().filter_map(given).collect(),
         since_ms: since.map(Timestamp::as_millisecond),
         time_zone: zone.iana_name().map(str::to_owned),
         limit: args.limit,
@@ -280,16 +288,15 @@ fn draw(
 
 fn list(sql: &dyn SqlApplication, context: &Context) -> anyhow::Result<()> {
     let options = |report: &Report| {
-        [
-            (report.by_event, "--event"),
-            (report.by_auction, "--auction"),
-            (report.by_sale, "--sale"),
-            (report.time_column.is_some(), "--since"),
-            (report.chart.is_some(), "--chart"),
-        ]
-        .into_iter()
-        .filter_map(|(is_taken, option)| is_taken.then_some(option))
-        .collect::<Vec<_>>()
+        let ids = report.filters.iter().map(|filter| filter.name);
+        let others = [
+            report.time_column.map(|_| "since"),
+            report.chart.map(|_| "chart"),
+        ];
+        Vec::from_iter(
+            ids.chain(others.into_iter().flatten())
+                .map(|name| format!("--{name}")),
+        )
     };
     let names: Vec<Value> = sql
         .reports()
