@@ -12,6 +12,7 @@ mod database_queries;
 mod demo;
 mod doctor;
 mod import;
+mod metric_catalogue;
 mod parsers;
 mod previews;
 mod proof;

@@ -30,7 +30,7 @@ pub mod replay;
 pub mod security;
 pub mod status;
 pub mod supervise;
-mod telemetry;
+pub mod telemetry;
 mod version;
 
 use std::process::ExitCode;

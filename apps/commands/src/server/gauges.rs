@@ -1,6 +1,8 @@
-//! The gauges of sales and notifications, for the partitions that a node leads.
+//! The gauges of the purchase log, and those of sales and notifications in the partitions that a node leads.
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
 
 use app_rules::ticketing::box_office::SaleTotals;
 use app_rules::{Currency, Unit};
@@ -46,4 +48,12 @@ impl Gauges {
             partitions.filter_map(|partition| self.client.look_at_led(partition, backlog));
         gauge!("grid_notifications_waiting").set(waiting.sum::<u64>() as f64);
     }
+}
+
+pub(crate) fn publish_purchase_log(folder: &Path) {
+    // A file may have been written to the database and deleted meanwhile.
+    let files = fs::read_dir(folder).into_iter().flatten();
+    let sizes = Vec::from_iter(files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())));
+    gauge!("grid_purchase_log_files").set(sizes.len() as f64);
+    gauge!("grid_purchase_log_bytes").set(sizes.iter().sum::<u64>() as f64);
 }

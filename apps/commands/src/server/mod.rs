@@ -11,10 +11,10 @@ use app_api::{EventPublisher, GatewayExt as _};
 use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
 use app_sql::purchases::{self, Purchase};
 use cli_platform::commands::server::extension::{ServerExtension, ServerKind};
-use cli_platform::commands::server::node_pump::PURCHASE_LOG_DIR;
 use cli_platform::configuration::AppSections;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
+use data_pump::pump::spool_files::PURCHASE_LOG_DIR;
 use data_pump::pump::{StartTasks, Uploader};
 use gateway::{ApplicationFactory, Gateway};
 use grid::GridClient;
@@ -83,6 +83,15 @@ impl ServerExtension for Services {
 
     fn uploader(&self, gateway: &Gateway, directory: &Path) -> Option<Uploader> {
         Some(purchase_uploader(gateway, directory))
+    }
+
+    fn metrics(&self) -> &'static [cli_platform::telemetry::catalogue::Section] {
+        crate::metric_catalogue::SECTIONS
+    }
+
+    fn directory_gauges(&self, directory: &Path) -> Box<dyn Fn() + Send + Sync> {
+        let folder = directory.join(PURCHASE_LOG_DIR);
+        Box::new(move || gauges::publish_purchase_log(&folder))
     }
 
     fn pump_tasks(&self) -> Option<StartTasks> {

@@ -1,15 +1,15 @@
-//! Every metric with its kind, unit, labels and help. Both the exported series and the tables of `docs/reference/metrics.md` come
-//! from this list.
+//! The platform's metrics, each with its kind, unit, labels and help. Both the exported series and the tables of
+//! `docs/reference/metrics.md` come from this list, and from the applications' own.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub enum Kind {
     Counter,
     Gauge,
     Histogram,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unit {
+pub enum Unit {
     Count,
     Seconds,
     Bytes,
@@ -17,15 +17,13 @@ pub(super) enum Unit {
 
 /// The series that a metric has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Labels {
+pub enum Labels {
     /// A single series.
     None,
     /// One for each partition of which the node has a replica.
     Partition,
     /// A label's name and its fixed values, with one series for each value.
     Values(&'static str, &'static [&'static str]),
-    /// A label's name and its documented values. The code that records the metric registers those that apply to the grid.
-    SomeValues(&'static str, &'static [&'static str]),
     /// One for each partition and label value.
     PartitionAndValues(&'static str, &'static [&'static str]),
     /// The label values are not fixed; the code that records the metric registers them.
@@ -33,82 +31,54 @@ pub(super) enum Labels {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Metric {
-    pub(super) name: &'static str,
-    pub(super) kind: Kind,
-    pub(super) unit: Unit,
-    pub(super) labels: Labels,
-    pub(super) help: &'static str,
-    /// Marked `+apps` in the list: a grid without the applications does not export it.
-    pub(super) needs_apps: bool,
+pub struct Metric {
+    pub name: &'static str,
+    pub kind: Kind,
+    pub unit: Unit,
+    pub labels: Labels,
+    pub help: &'static str,
 }
 
 /// A group of related metrics.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Section {
+pub struct Section {
     /// Its heading in the manual.
-    #[cfg_attr(not(test), expect(dead_code, reason = "a test writes the manual"))]
-    pub(super) title: &'static str,
+    pub title: &'static str,
     /// Whether standalone gateways export these metrics too.
-    pub(super) on_standalone_gateways: bool,
-    pub(super) metrics: &'static [Metric],
+    pub on_standalone_gateways: bool,
+    pub metrics: &'static [Metric],
 }
 
-macro_rules! labels {
-    () => { Labels::None };
-    (partition) => { Labels::Partition };
-    (partition, $label:ident: $($word:ident)*) => {
+/// Declares metrics, each as: kind, unit, name, labels in brackets, help.
+#[macro_export]
+macro_rules! metric_list {
+    (@labels) => { Labels::None };
+    (@labels partition) => { Labels::Partition };
+    (@labels partition, $label:ident: $($word:ident)*) => {
         Labels::PartitionAndValues(stringify!($label), &[$(stringify!($word)),*])
     };
-    ($label:ident: $($word:ident)*) => { Labels::Values(stringify!($label), &[$(stringify!($word)),*]) };
-    (some $label:ident: $($word:ident)*) => { Labels::SomeValues(stringify!($label), &[$(stringify!($word)),*]) };
-    (each $($label:ident)*) => { Labels::Counted(&[$(stringify!($label)),*]) };
-}
-
-macro_rules! needs_apps {
-    () => {
-        false
-    };
-    (apps) => {
-        true
-    };
-}
-
-macro_rules! metrics {
-    ($($kind:ident $unit:ident $name:ident [$($labels:tt)*] $(+$apps:ident)? $help:literal)*) => {
+    (@labels $label:ident: $($word:ident)*) => { Labels::Values(stringify!($label), &[$(stringify!($word)),*]) };
+    (@labels each $($label:ident)*) => { Labels::Counted(&[$(stringify!($label)),*]) };
+    ($($kind:ident $unit:ident $name:ident [$($labels:tt)*] $help:literal)*) => {
         &[$(Metric {
             name: stringify!($name),
             kind: Kind::$kind,
             unit: Unit::$unit,
-            labels: labels!($($labels)*),
+            labels: $crate::metric_list!(@labels $($labels)*),
             help: $help,
-            needs_apps: needs_apps!($($apps)?),
         }),*]
     };
 }
 
-pub(super) const SECTIONS: &[Section] = &[
-    Section {
-        title: "Sales",
-        on_standalone_gateways: false,
-        metrics: metrics! {
-            Gauge Count grid_seats_held [] +apps "held seats in partitions that the node leads"
-            Gauge Count grid_seats_sold [] +apps "sold seats in partitions that the node leads"
-            Gauge Count grid_seats_sold_price [each currency] +apps "total price of sold seats, before wallets, returns and fees"
-            Counter Count gateway_doors_total [outcome: let_in refused] +apps "tickets scanned at check-in"
-        },
-    },
+pub const SECTIONS: &[Section] = &[
     Section {
         title: "Outbox and external services",
         on_standalone_gateways: false,
-        metrics: metrics! {
-            Gauge Seconds grid_outside_trouble_seconds [some service: stripe yookassa provider mail signal] "duration of an external service's current outage, or 0; for webhook receivers (`signal`), the longest"
-            Gauge Count grid_errands_open [partition] "open outbox jobs, such as payments in progress; on the leader and its followers"
-            Gauge Count grid_errands_stuck [some kind: payment refund receipt payout mail phone signal unknown request] "outbox jobs that have been failing on the node for over a minute"
+        metrics: metric_list! {
+            Gauge Seconds grid_outside_trouble_seconds [each service] "duration of an external service's current outage, or 0; for webhook receivers (`signal`), the longest"
+            Gauge Count grid_errands_open [partition] "open outbox jobs; on the leader and its followers"
+            Gauge Count grid_errands_stuck [each kind] "outbox jobs that have been failing on the node for over a minute"
             Gauge Count grid_errands_given_up [partition] "failed outbox jobs, no longer retried"
-            Counter Count grid_mails_total [outcome: sent refused] +apps "emails that the mail server accepted or rejected"
-            Gauge Count grid_mails_waiting [] +apps "emails queued on the node, and for up to three seconds after they were sent"
-            Gauge Count grid_notifications_waiting [] +apps "emails and pushes that wait for room in the outboxes that the node leads"
             Counter Count grid_signals_total [outcome: taken refused] "outgoing webhooks that were accepted, or dropped after three days"
             Gauge Count grid_signals_waiting [] "outgoing webhooks queued on the node, at most one per receiver"
         },
@@ -116,7 +86,7 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Spaces",
         on_standalone_gateways: false,
-        metrics: metrics! {
+        metrics: metric_list! {
             Gauge Count grid_space_entries [each partition space] "stored entries, with expired ones that are not removed yet"
             Gauge Count grid_space_waiting_entries [each partition space] "entries that any take can get: a queue's depth"
             Gauge Count grid_space_delayed_entries [each partition space] "entries whose delay has not ended"
@@ -131,7 +101,7 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Deployed units",
         on_standalone_gateways: false,
-        metrics: metrics! {
+        metrics: metric_list! {
             Gauge Count grid_unit_version [each partition unit] "the unit's active version; 0 before its first activation and during its removal"
             Gauge Count grid_unit_entities [each partition unit] "entities that have a value or a timer"
             Gauge Bytes grid_unit_bytes [each partition unit] "logical size of the unit's entities"
@@ -152,7 +122,7 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Writes",
         on_standalone_gateways: false,
-        metrics: metrics! {
+        metrics: metric_list! {
             Histogram Seconds grid_queue_seconds [] "time that each log entry's oldest command waited to be proposed"
             Histogram Seconds grid_queue_delay_seconds [] "time in the proposal queue alone; drives load shedding"
             Histogram Seconds grid_commit_seconds [] "time from an entry's proposal to the reply, including replication, quorum fsync and apply"
@@ -178,7 +148,7 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Replicas",
         on_standalone_gateways: false,
-        metrics: metrics! {
+        metrics: metric_list! {
             Gauge Count grid_replica_leader [partition] "1 if the node leads and has a quorum"
             Gauge Count grid_replica_has_leader [partition] "1 while the replica has a working leader; 0 a few seconds after the quorum is lost"
             Gauge Count grid_partition_reachable_replicas [each partition] "replicas that this node can reach, including its own; exported for every partition"
@@ -215,7 +185,7 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Log, disk and network",
         on_standalone_gateways: false,
-        metrics: metrics! {
+        metrics: metric_list! {
             Histogram Seconds grid_wal_fsync_seconds [] "fsync latency of the write-ahead log"
             Gauge Seconds grid_wal_slowest_fsync_seconds [] "slowest fsync of the last few seconds"
             Gauge Seconds grid_wal_usual_fsync_seconds [] "median of recent fsyncs; 0 until there are enough samples"
@@ -250,7 +220,7 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Database",
         on_standalone_gateways: false,
-        metrics: metrics! {
+        metrics: metric_list! {
             Gauge Count pump_lag_entries [partition] "on the leader, entries not yet written to SQL"
             Gauge Bytes pump_lag_bytes [partition] "size of the unwritten entries"
             Gauge Seconds pump_lag_seconds [partition] "age of the oldest change that is not yet written"
@@ -280,7 +250,7 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Gateways",
         on_standalone_gateways: true,
-        metrics: metrics! {
+        metrics: metric_list! {
             Counter Count gateway_requests_total [each type code] "requests; the type `http_operator` covers admin routes, probes and scrapes"
             Histogram Seconds gateway_request_seconds [each type] "request latency"
             Counter Count grid_unit_calls_total [each unit kind outcome] "calls to deployed units through this gateway: `command` or `query`, and `ok`, `rejected`, `failed` or `busy`"
@@ -292,13 +262,12 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count gateway_slow_disconnects_total [] "clients disconnected for reading too slowly"
             Counter Count gateway_feed_changes_total [] "change events that the gateway received from the partitions"
             Counter Count gateway_cache_hits_total [] "queries with `read=stale` that the gateway answered from its cache"
-            Counter Count gateway_captchas_total [outcome: passed failed unverified] +apps "CAPTCHA responses of new guests; `unverified` while the provider gives no verdict"
             Counter Count gateway_direct_reads_total [] "`space_read` messages that took the short path to a leader on the same node; none do while tracing is on"
             Counter Count gateway_follower_reads_total [] "reads of entries that a follower on the same node answered, after its leader had confirmed its state"
             Counter Count grid_spans_total [outcome: exported dropped] "spans of traced requests, by whether the collector accepted them"
             Counter Count gateway_deliveries_total [] "events delivered, counted per subscriber"
             Gauge Count gateway_waiting_events [] "events queued for slow clients"
-            Counter Count gateway_merged_deliveries_total [] "seat updates merged for slow clients"
+            Counter Count gateway_merged_deliveries_total [] "updates merged for slow clients"
             Counter Count gateway_resumes_total [from: gateway grid snapshot] "resumed subscriptions, by the source of the missed events"
             Counter Count gateway_limited_total [each by what] "requests rejected by a limit per address or user"
             Counter Count gateway_handshakes_displaced_total [] "connections evicted by newer ones before their first request"
@@ -308,21 +277,17 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count gateway_tls_handshakes_failed_total [] "failed TLS handshakes"
             Counter Count gateway_tls_reloads_total [] "certificates reloaded without a restart"
             Counter Count gateway_tls_reloads_failed_total [] "failed certificate reloads; the old certificate stays active"
-            Counter Count gateway_ticket_characters_missing_total [] +apps "characters on tickets that no available font covers"
-            Counter Count gateway_purchase_notes_lost_total [] +apps "purchase log records dropped for lack of space"
         },
     },
     Section {
         title: "Processes",
         on_standalone_gateways: true,
-        metrics: metrics! {
+        metrics: metric_list! {
             Gauge Count grid_build_info [each version] "always 1; the label has the version"
             Gauge Seconds grid_certificate_seconds [each certificate] "time until each configured certificate expires: `node` (for peers), `ca`, `gateway` (for clients)"
-            Gauge Bytes grid_purchase_log_bytes [] +apps "size of the purchase log not yet written to SQL"
-            Gauge Count grid_purchase_log_files [] +apps "purchase log files not yet written to SQL"
             Gauge Count grid_job_unhealthy [each name] "1 while a background job has failed for longer than its grace period, hangs, or has stopped"
             Gauge Seconds grid_job_last_success_timestamp_seconds [each name] "Unix time of the job's last success; 0 without one since the process started"
-            Gauge Count grid_job_backlog [each name] "items that wait for the job, such as log entries or emails"
+            Gauge Count grid_job_backlog [each name] "items that wait for the job, such as log entries"
             Counter Count grid_log_lines_dropped_total [] "log lines lost because standard error was stalled or not writable"
             Gauge Count process_open_fds [] "open file descriptors"
             Gauge Count process_max_fds [] "the file descriptor limit"

@@ -7,10 +7,8 @@
 //!
 //! Install the recorder before creating any metric handle, since a handle is bound only once.
 
-mod catalogue;
+pub mod catalogue;
 mod job_gauges;
-#[cfg(test)]
-mod manual;
 mod node_gauges;
 mod otlp;
 mod process_gauges;
@@ -27,7 +25,7 @@ use grid_core::PartitionId;
 use metrics::{Label, counter, gauge, histogram};
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 
-use catalogue::{Kind, Labels, Metric, SECTIONS, Unit};
+use catalogue::{Kind, Labels, Metric, SECTIONS, Section, Unit};
 use job_gauges::JobGauges;
 pub(crate) use node_gauges::NodeGauges;
 pub(crate) use process_gauges::ProcessGauges;
@@ -70,21 +68,23 @@ impl Telemetry {
             .set_buckets_for_metric(Matcher::Suffix("_records".to_owned()), &COUNTS)?
             .set_buckets_for_metric(Matcher::Suffix("_rows".to_owned()), &COUNTS)?
             .install_recorder()?;
-        for metric in catalogue::all() {
-            metric.describe();
-        }
         Ok(Self { handle })
     }
 
     /// Serves the recorded metrics through a gateway, with the gauges that are computed on each scrape.
-    pub(crate) fn serve(self, gateway: &Gateway, process: ProcessGauges, node: Option<NodeGauges>) {
-        let sections = SECTIONS
-            .iter()
-            .filter(|section| section.on_standalone_gateways || node.is_some());
-        let metrics = sections.flat_map(|section| section.metrics);
-        metrics
-            .filter(|metric| process.has_apps || !metric.needs_apps)
-            .for_each(Metric::register);
+    pub(crate) fn serve(
+        self,
+        gateway: &Gateway,
+        of_apps: &[Section],
+        process: ProcessGauges,
+        node: Option<NodeGauges>,
+    ) {
+        for section in SECTIONS.iter().chain(of_apps) {
+            section.metrics.iter().for_each(Metric::describe);
+            if section.on_standalone_gateways || node.is_some() {
+                section.metrics.iter().for_each(Metric::register);
+            }
+        }
         let jobs = JobGauges::new(gateway.shared().grid.client.jobs().clone());
         gateway.serve_metrics(move || {
             jobs.publish();
@@ -140,10 +140,7 @@ impl Metric {
                     self.register_series(vec![Label::from_static_parts(label, value)]);
                 }
             }
-            Labels::Partition
-            | Labels::PartitionAndValues(..)
-            | Labels::SomeValues(..)
-            | Labels::Counted(_) => {}
+            Labels::Partition | Labels::PartitionAndValues(..) | Labels::Counted(_) => {}
         }
     }
 
@@ -158,7 +155,7 @@ impl Metric {
                     self.register_series(vec![partition.clone(), value]);
                 }
             }
-            Labels::None | Labels::Values(..) | Labels::SomeValues(..) | Labels::Counted(_) => {}
+            Labels::None | Labels::Values(..) | Labels::Counted(_) => {}
         }
     }
 }

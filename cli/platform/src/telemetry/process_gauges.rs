@@ -1,8 +1,7 @@
 //! The gauges that nodes and standalone gateways both compute on each scrape.
 
 use std::fs;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use cli_shared::streams::STDERR;
 use grid_config::Settings;
@@ -11,17 +10,14 @@ use nix::sys::resource::{Resource, getrlimit};
 
 use crate::security::certs;
 
-#[derive(Debug)]
 pub(crate) struct ProcessGauges {
     /// The configured certificate files, each with its label value.
     certificates: Vec<(&'static str, PathBuf)>,
-    /// The folder that buffers purchase records until they are written to the database.
-    purchases: PathBuf,
-    pub(super) has_apps: bool,
+    publish_apps: Box<dyn Fn() + Send + Sync>,
 }
 
 impl ProcessGauges {
-    pub(crate) fn new(settings: &Settings, purchases: PathBuf) -> Self {
+    pub(crate) fn new(settings: &Settings, publish_apps: Box<dyn Fn() + Send + Sync>) -> Self {
         let files = [
             ("node", &settings.node.tls_certificate_file),
             ("ca", &settings.node.tls_ca_file),
@@ -32,8 +28,7 @@ impl ProcessGauges {
             certificates: files
                 .filter_map(|(label, file)| Some((label, file.clone()?)))
                 .collect(),
-            purchases,
-            has_apps: settings.cluster.apps,
+            publish_apps,
         }
     }
 
@@ -49,11 +44,7 @@ impl ProcessGauges {
                     .set((certificate.not_after_s - now_s) as f64);
             }
         }
-        if self.has_apps {
-            let (files, bytes) = size(&self.purchases).unwrap_or_default();
-            gauge!("grid_purchase_log_files").set(files as f64);
-            gauge!("grid_purchase_log_bytes").set(bytes as f64);
-        }
+        (self.publish_apps)();
         if let Ok(open) = fs::read_dir("/proc/self/fd") {
             // One descriptor is the directory listing itself.
             gauge!("process_open_fds").set(open.count().saturating_sub(1) as f64);
@@ -65,19 +56,6 @@ impl ProcessGauges {
             gauge!("process_resident_memory_bytes").set(kib as f64 * 1_024.0);
         }
     }
-}
-
-/// The number of files in a folder, and their total size in bytes.
-fn size(folder: &Path) -> io::Result<(u64, u64)> {
-    let (mut files, mut bytes) = (0, 0);
-    for file in fs::read_dir(folder)? {
-        // The file may have been written to the database and deleted meanwhile.
-        if let Ok(metadata) = file?.metadata() {
-            files += 1;
-            bytes += metadata.len();
-        }
-    }
-    Ok((files, bytes))
 }
 
 fn resident_kib() -> Option<u64> {

@@ -11,6 +11,8 @@ use grid_config::Settings;
 use outbox::{JobRunner, Progress};
 use processing_unit::{NoApps, Platform};
 
+use crate::telemetry::catalogue::Section;
+
 #[derive(Clone, Copy, Debug)]
 pub enum ServerKind {
     Node,
@@ -31,6 +33,15 @@ pub trait ServerExtension {
     /// Takes a gateway's own records to the database, through files in the process's directory.
     fn uploader(&self, _gateway: &Gateway, _directory: &Path) -> Option<Uploader> {
         None
+    }
+
+    fn metrics(&self) -> &'static [Section] {
+        &[]
+    }
+
+    /// Returns a function that updates the gauges of the process's directory on each scrape.
+    fn directory_gauges(&self, _directory: &Path) -> Box<dyn Fn() + Send + Sync> {
+        Box::new(|| ())
     }
 
     fn pump_tasks(&self) -> Option<StartTasks> {

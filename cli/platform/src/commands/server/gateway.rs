@@ -24,7 +24,7 @@ use uuid::Uuid;
 use super::extension::ServerKind;
 use super::gateway_tls;
 use super::key_watch::{KeyWatch, Process};
-use super::node_pump::{PURCHASE_LOG_DIR, served};
+use super::node_pump::served;
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
 use super::shared_keys::SharedKeys;
 use crate::application::{Build, needs_apps};
@@ -178,8 +178,8 @@ async fn run_until_end(
             mode,
         })?;
         gateway.set_starting(true);
-        let process_gauges = ProcessGauges::new(&settings, directory.join(PURCHASE_LOG_DIR));
-        telemetry.serve(&gateway, process_gauges, None);
+        let process_gauges = ProcessGauges::new(&settings, extension.directory_gauges(&directory));
+        telemetry.serve(&gateway, extension.metrics(), process_gauges, None);
         extension.configure(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
         let client = connection.client();

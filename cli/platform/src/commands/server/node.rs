@@ -26,7 +26,7 @@ use super::key_watch::{KeyWatch, Process};
 pub(crate) use super::node_args::NodeArgs;
 use super::node_backups;
 use super::node_database;
-use super::node_pump::{NodePump, PURCHASE_LOG_DIR, attach_pump, served, start_exporter};
+use super::node_pump::{NodePump, attach_pump, served, start_exporter};
 use super::node_stop;
 use super::outbox_runner;
 use super::process::{ControlInputs, StopReason, advertised_url, listen, lock, share_secret};
@@ -183,8 +183,8 @@ async fn run_until_end(
         &gateway,
         node.client(),
     )?;
-    let process_gauges = ProcessGauges::new(&settings, args.node_dir.join(PURCHASE_LOG_DIR));
-    telemetry.serve(&gateway, process_gauges, Some(gauges));
+    let process_gauges = ProcessGauges::new(&settings, extension.directory_gauges(&args.node_dir));
+    telemetry.serve(&gateway, extension.metrics(), process_gauges, Some(gauges));
     let monitor = start_monitor(apps, &args, &gateway, &pump, own_token, schedule)?;
     if let Some(started) = started {
         // The receiver may be gone; the node's own signals end it.

@@ -6,7 +6,6 @@ use std::sync::{Arc, OnceLock};
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::export::Exporter;
-pub use data_pump::pump::spool_files::PURCHASE_LOG_DIR;
 use data_pump::pump::{Pump, PumpOptions, RequestStats, StartTasks, Uploader, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;

@@ -5,7 +5,32 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::catalogue::{self, Kind, Labels, Metric, SECTIONS, Unit};
+use app_providers::AppJobRunner;
+use cli_platform::telemetry::catalogue::{self, Kind, Labels, Metric, Section, Unit};
+use data_pump::SqlApplication as _;
+use outbox::JobRunner as _;
+use outbox::outages::WEBHOOK_RECEIVER;
+
+fn sections() -> impl Iterator<Item = &'static Section> {
+    super::SECTIONS.iter().chain(catalogue::SECTIONS)
+}
+
+fn all() -> impl Iterator<Item = &'static Metric> {
+    sections().flat_map(|section| section.metrics)
+}
+
+/// The label of a platform's metric whose values the applications extend.
+fn extended_label(metric: &str) -> Option<(&'static str, Vec<&'static str>)> {
+    let services = AppJobRunner::default().service_names();
+    let job_kinds = app_sql::Apps.kind().job_kinds().iter();
+    match metric {
+        "grid_outside_trouble_seconds" => {
+            Some(("service", [services, &[WEBHOOK_RECEIVER]].concat()))
+        }
+        "grid_errands_stuck" => Some(("kind", job_kinds.map(|kind| kind.0).collect())),
+        _ => None,
+    }
+}
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -18,13 +43,12 @@ fn row(metric: &Metric) -> String {
     let (labels, words) = match metric.labels {
         Labels::None => (String::new(), None),
         Labels::Partition => ("{partition}".to_owned(), None),
-        Labels::Values(label, words) | Labels::SomeValues(label, words) => {
-            (format!("{{{label}}}"), Some((label, words)))
-        }
-        Labels::PartitionAndValues(label, words) => {
-            (format!("{{partition,{label}}}"), Some((label, words)))
-        }
-        Labels::Counted(labels) => (format!("{{{}}}", labels.join(",")), None),
+        Labels::Values(label, words) => (format!("{{{label}}}"), Some((label, words.to_vec()))),
+        Labels::PartitionAndValues(label, words) => (
+            format!("{{partition,{label}}}"),
+            Some((label, words.to_vec())),
+        ),
+        Labels::Counted(labels) => (format!("{{{}}}", labels.join(",")), extended_label(name)),
     };
     let words = words.map_or_else(String::new, |(label, words)| {
         format!("; `{label}` is `{}`", words.join("`, `"))
@@ -41,9 +65,9 @@ fn row(metric: &Metric) -> String {
 fn the_manual_has_the_tables_of_the_catalogue() {
     let path = root().join("docs/reference/metrics.md");
     let before = fs::read_to_string(&path).expect("the manual");
-    let introduction = root().join("cli/platform/src/telemetry/manual.md.in");
+    let introduction = root().join("apps/commands/src/metric_catalogue/manual.md.in");
     let mut manual = fs::read_to_string(introduction).expect("the introduction") + "\n";
-    for section in SECTIONS {
+    for section in sections() {
         let table = "| metric | kind | meaning |\n|---|---|---|\n";
         write!(manual, "## {}\n\n{table}", section.title).expect("room");
         manual.extend(section.metrics.iter().map(row));
@@ -55,7 +79,7 @@ fn the_manual_has_the_tables_of_the_catalogue() {
     } else {
         assert!(
             before == manual,
-            "docs/reference/metrics.md is old: UPDATE_DOCUMENTS=1 cargo test -p cli-platform -- telemetry"
+            "docs/reference/metrics.md is old: UPDATE_DOCUMENTS=1 cargo test -p app-commands -- metric_catalogue"
         );
     }
 }
@@ -104,15 +128,13 @@ fn the_catalogue_lists_exactly_the_recorded_metrics() {
     ] {
         measured(&root().join(folder).join("src"), &mut found);
     }
-    let known: BTreeSet<_> = catalogue::all()
-        .map(|metric| metric.name.to_owned())
-        .collect();
+    let known: BTreeSet<_> = all().map(|metric| metric.name.to_owned()).collect();
     assert_eq!(found, known);
 }
 
 #[test]
 fn metric_names_contain_their_kind_and_unit() {
-    for metric in catalogue::all() {
+    for metric in all() {
         let name = metric.name;
         let is_total = name.ends_with("_total");
         assert_eq!(is_total, metric.kind == Kind::Counter, "{name}");
@@ -139,7 +161,7 @@ fn named(text: &str) -> BTreeSet<&str> {
 
 #[test]
 fn monitoring_files_use_only_existing_metrics() {
-    let known: BTreeSet<_> = catalogue::all().map(|metric| metric.name).collect();
+    let known: BTreeSet<_> = all().map(|metric| metric.name).collect();
     let folder = root().join("deploy/monitoring");
     for file in ["alerts.yml", "alerts-test.yml", "dashboard.json"] {
         let text = fs::read_to_string(folder.join(file)).expect("a file");
