@@ -30,7 +30,7 @@ use cli_platform::application::{AppCommand, CliApplication, Task};
 use cli_platform::commands::up::extension::{Extension, Startup};
 use cli_platform::comparison::{ComparedCounts, Entities, Totals, Verification};
 use cli_platform::configuration::AppSections;
-use cli_platform::doctor::AppCheck;
+use cli_platform::doctor::AppChecks;
 use cli_shared::api::Api;
 use futures_util::TryFutureExt as _;
 use gateway::calls::CallTable;
@@ -71,11 +71,8 @@ impl CliApplication for Apps {
         Box::pin(up::start(startup))
     }
 
-    fn doctor_check(&self) -> Option<AppCheck> {
-        Some(AppCheck {
-            route: "/admin/v1/outbox/backlog",
-            diagnose: doctor::check,
-        })
+    fn checks(&self) -> &'static AppChecks {
+        doctor::CHECKS
     }
 
     fn verify<'a>(

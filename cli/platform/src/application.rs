@@ -20,7 +20,7 @@ use crate::commands::up::extension::{Extension, Startup};
 use crate::comparison::records::compare_records;
 use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
 use crate::configuration::{AppSections, Configuration};
-use crate::doctor::AppCheck;
+use crate::doctor::AppChecks;
 
 pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
 
@@ -119,8 +119,8 @@ pub trait CliApplication: Debug + Send + Sync {
         Box::pin(ok(Box::new(NoApps) as _))
     }
 
-    fn doctor_check(&self) -> Option<AppCheck> {
-        None
+    fn checks(&self) -> &'static AppChecks {
+        AppChecks::NONE
     }
 
     /// For `grid verify`: compares the database with the grid. An override must include the two steps of this default.

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::application::CliApplication;
 use crate::commands::server::extension::{ServerExtension, ServerKind};
+use crate::doctor::AppChecks;
 
 /// The applications' own sections of the settings.
 pub trait AppSections: Debug + Send + Sync {
@@ -31,6 +32,7 @@ pub struct Configuration {
     pub settings: Settings,
     pub(crate) gateway: gateway::Sections,
     apps: Box<dyn AppSections>,
+    pub(crate) checks: &'static AppChecks,
     /// The keys that are set in the applications' sections, nested as in the file.
     pub(crate) values_of_apps: Value,
     pub(crate) sources: Sources,
@@ -50,6 +52,7 @@ impl Configuration {
             values_of_apps: serde_json::json!(sources.taken_values()),
             gateway: gateway::Sections::take(&mut sources)?,
             settings: sources.rest()?,
+            checks: apps.checks(),
             sources,
         })
     }
@@ -73,18 +76,18 @@ impl Configuration {
 pub(crate) mod fixtures {
     use super::*;
 
-    /// An application with the section `payments.loyalty`.
+    /// An application with the section `signals.loyalty`.
     #[derive(Debug, serde::Deserialize)]
     struct Loyalty {
         points: u32,
     }
 
     impl grid_config::Section for Loyalty {
-        const KEY: &'static str = "payments.loyalty";
+        const KEY: &'static str = "signals.loyalty";
 
         fn risks(&self) -> Vec<(&'static str, &'static str)> {
             Vec::from_iter(
-                (self.points > 99).then_some(("payments.loyalty.points", "it costs too much")),
+                (self.points > 99).then_some(("signals.loyalty.points", "it costs too much")),
             )
         }
     }

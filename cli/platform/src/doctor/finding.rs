@@ -1,8 +1,6 @@
 //! The output of the doctor's checks.
 
-use grid::NodeStatus;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 /// The urgency of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -49,11 +47,4 @@ pub struct Finding {
     pub evidence: Vec<String>,
     /// The remedy, with a command where there is one.
     pub action: String,
-}
-
-/// The applications' source of findings.
-pub struct AppCheck {
-    /// The admin route whose response `diagnose` gets. That response is null if no gateway answered.
-    pub route: &'static str,
-    pub diagnose: fn(&[&NodeStatus], &Value) -> Vec<Finding>,
 }

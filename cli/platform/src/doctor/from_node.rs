@@ -37,7 +37,7 @@ impl SlowObservations {
             probe_database(database_url),
             api.get_once(gateway, "/admin/v1/messages/unread", GATEWAY_WAIT),
             async {
-                api.get_once(gateway, apps.doctor_check()?.route, GATEWAY_WAIT)
+                api.get_once(gateway, apps.checks().route?, GATEWAY_WAIT)
                     .await
                     .ok()
             },
@@ -60,9 +60,6 @@ impl SlowObservations {
         cluster: ClusterStatus,
         map: Option<&ClusterMap>,
     ) -> Observations {
-        let app_findings = apps.doctor_check().map_or_else(Vec::new, |check| {
-            (check.diagnose)(&Vec::from_iter(cluster.statuses()), &self.of_apps)
-        });
         let nodes = cluster.nodes.into_iter().map(|report| {
             let entry = map.and_then(|map| map.nodes.get(&report.node_id));
             let observed = NodeObservation {
@@ -78,7 +75,8 @@ impl SlowObservations {
             health: cluster.health,
             database: self.database.unwrap_or(DatabaseObservation::Unknown),
             unread: self.unread,
-            app_findings,
+            app_checks: apps.checks(),
+            app_response: self.of_apps,
             suspended: self.suspended,
             units: self.units,
             earlier_units: None,

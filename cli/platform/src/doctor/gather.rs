@@ -78,7 +78,7 @@ pub(crate) async fn gather(
     // Gateways of older builds lack these routes.
     let (unread, of_apps, suspended, (earlier_units, units)) = tokio::join!(
         fetch_from_any(&api, &probes, "/admin/v1/letters/unread"),
-        async { fetch_from_any(&api, &probes, apps.doctor_check()?.route).await },
+        async { fetch_from_any(&api, &probes, apps.checks().route?).await },
         fetch_from_any(&api, &probes, suspended::STALE_PATH),
         list_units(&api, &probes)
     );
@@ -135,11 +135,9 @@ pub(crate) async fn gather(
     if let Some(data_dir) = context.local_data_dir() {
         add_local_facts(data_dir, &mut nodes)?;
     }
-    let statuses: Vec<_> = nodes.values().flat_map(|node| &node.status).collect();
     Ok(Observations {
-        app_findings: apps.doctor_check().map_or_else(Vec::new, |check| {
-            (check.diagnose)(&statuses, &of_apps.unwrap_or(Value::Null))
-        }),
+        app_checks: apps.checks(),
+        app_response: of_apps.unwrap_or(Value::Null),
         health: assess(&nodes, cluster.as_ref(), context)?,
         nodes,
         database,

@@ -14,7 +14,6 @@ const SENDERS_SHOWN_MAX: usize = 8;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     findings.extend(observed.unread.iter().filter_map(unread));
-    findings.extend_from_slice(&observed.app_findings);
     for (id, status) in observed.statuses() {
         let is_showcase = ProductionStatus::of(status).is_some_and(|node| node.is_showcase);
         let led = status

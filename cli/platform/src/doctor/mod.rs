@@ -11,6 +11,7 @@
 
 mod audit;
 mod backups;
+mod checks;
 mod database;
 mod disks;
 mod finding;
@@ -36,11 +37,13 @@ mod units;
 
 use grid::health::HealthState;
 
-pub use finding::{AppCheck, Finding, Severity};
+pub use checks::{AppChecks, AppObservations, CertificateUse, SharedSection, UnusedSettings};
+pub use finding::{Finding, Severity};
 pub(crate) use from_node::SlowObservations;
 pub(crate) use gather::gather;
 pub use observations::node_list;
 pub(crate) use observations::{Link, ListedUnit, Observations, UnitListing};
+pub use services::{OutageAdvice, outages};
 
 /// Runs all checks, and returns the findings, most severe first.
 pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
@@ -58,6 +61,11 @@ pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     pumps::check(observed, &mut findings);
     audit::check(observed, &mut findings);
     messaging::check(observed, &mut findings);
+    findings.extend((observed.app_checks.diagnose)(AppObservations {
+        statuses: &Vec::from_iter(observed.statuses().map(|(_, status)| status)),
+        response: &observed.app_response,
+        is_for_production: observed.is_for_production,
+    }));
     findings.extend(observed.suspended.partitions.iter().map(suspended::finding));
     units::check(observed, &mut findings);
     backups::check(observed, &mut findings);

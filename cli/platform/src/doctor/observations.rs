@@ -12,7 +12,7 @@ use processing_unit::messages::UnreadMessages;
 use processing_unit::units::{Progress, UnitStatus};
 use serde::{Deserialize, Serialize};
 
-use super::finding::Finding;
+use super::checks::AppChecks;
 use super::suspended::SuspendedWork;
 use crate::status::cluster::{self, AttachedPump};
 use crate::status::placement::Placement;
@@ -145,7 +145,9 @@ pub(crate) struct Observations {
     pub(crate) database: DatabaseObservation,
     /// Cross-partition messages of a newer feature level that wait to be read.
     pub(crate) unread: Vec<UndecodedMessages>,
-    pub(crate) app_findings: Vec<Finding>,
+    pub(crate) app_checks: &'static AppChecks,
+    /// See [`AppChecks::route`].
+    pub(crate) app_response: serde_json::Value,
     pub(crate) suspended: SuspendedWork,
     /// The deployed units and the spaces; `None` if no gateway lists them, as with older builds.
     pub(crate) units: Option<UnitListing>,

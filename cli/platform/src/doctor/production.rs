@@ -13,72 +13,50 @@ use crate::status::production::ProductionStatus;
 
 const REPLICAS_MIN: u32 = 3;
 /// Findings of other checks that are only notices while a grid is being tried.
-const RAISED: [&str; 5] = [
+const RAISED: [&str; 3] = [
     "audit_roots_unsigned",
-    "buyers_confirm_payments",
     "no_backup_schedule",
     "quorum_in_one_zone",
-    "test_payments",
 ];
 
 /// An item of the checklist that each node must meet.
 struct Item {
     code: &'static str,
-    severity: Severity,
     is_missed: fn(&NodeStatus, &ProductionStatus) -> bool,
     cause: &'static str,
     action: &'static str,
 }
 
-const ITEMS: [Item; 7] = [
+const ITEMS: [Item; 5] = [
     Item {
         code: "no_authentication",
-        severity: Severity::Warning,
         is_missed: |status, _| BackupStatus::of(status).is_some_and(|node| !node.is_production),
         cause: "in mode `trusted`, any caller can act as any user",
         action: "set gateway.identity.mode to \"token\" (docs/operating/identity.md)",
     },
     Item {
         code: "peers_without_tls",
-        severity: Severity::Warning,
         is_missed: |status, _| !status.encrypted,
         cause: "the traffic between nodes is not encrypted",
         action: "start the nodes with --certs, or `grid up` with --tls (docs/operating/machines.md)",
     },
     Item {
         code: "no_database",
-        severity: Severity::Warning,
         is_missed: |status, _| cluster::pump(status).is_some_and(|pump| !pump.wanted),
         cause: "without PostgreSQL there are no reports, no audit trail and no restore to a point in time",
         action: "start the nodes with --database-url (docs/operating/database.md)",
     },
     Item {
         code: "quick_build",
-        severity: Severity::Warning,
         is_missed: |_, node| node.is_quick_build,
         cause: "the program is almost unoptimised",
         action: "install a release's archive or package (docs/start/install.md)",
     },
     Item {
         code: "demo_grid",
-        severity: Severity::Warning,
         is_missed: |_, node| node.is_demo,
-        cause: "the grid has sample data, and a sandbox takes its emails and payments",
+        cause: "the grid has sample data, and a sandbox stands in for its outside services",
         action: "create a new grid in another data directory, without --demo and --showcase",
-    },
-    Item {
-        code: "no_payment_provider",
-        severity: Severity::Notice,
-        is_missed: |_, node| node.lacks_payment_provider,
-        cause: "every checkout on the pages is declined",
-        action: "set [payments], unless your own server confirms purchases (docs/guides/payments.md)",
-    },
-    Item {
-        code: "no_mail_server",
-        severity: Severity::Notice,
-        is_missed: |_, node| node.lacks_mail_server,
-        cause: "no tickets, invoices or login codes are sent by email",
-        action: "set [mail], unless your own server sends them (docs/guides/people.md)",
     },
 ];
 
@@ -96,10 +74,10 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
             .iter()
             .filter(|(status, node)| (item.is_missed)(status, node));
         let nodes: Vec<u64> = missed.map(|(status, _)| status.node_id).collect();
-        findings.extend((!nodes.is_empty()).then(|| Finding {
-            severity: item.severity,
-            ..warning(item.code, node_list(&nodes), item.cause, item.action)
-        }));
+        findings.extend(
+            (!nodes.is_empty())
+                .then(|| warning(item.code, node_list(&nodes), item.cause, item.action)),
+        );
     }
     let mut risky: BTreeMap<&(String, String), Vec<u64>> = BTreeMap::new();
     for (status, node) in &known {
@@ -191,12 +169,7 @@ mod tests {
     #[test]
     fn each_missed_item_is_the_only_finding_and_only_for_production() {
         assert_eq!(examine(&ready()), []);
-        let facts = [
-            ("is_quick_build", "quick_build"),
-            ("is_demo", "demo_grid"),
-            ("lacks_payment_provider", "no_payment_provider"),
-            ("lacks_mail_server", "no_mail_server"),
-        ];
+        let facts = [("is_quick_build", "quick_build"), ("is_demo", "demo_grid")];
         let facts = facts.map(|(fact, code)| (ATTACHED_PRODUCTION, json!({fact: true}), code));
         let others = [
             (ATTACHED_PRODUCTION, Value::Null, "not_checked"),

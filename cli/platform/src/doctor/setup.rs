@@ -2,47 +2,27 @@
 
 use std::collections::BTreeMap;
 
+use super::checks::{CertificateUse, NODE_CERTIFICATE, SharedSection};
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
 use crate::status::cluster;
 use crate::status::ignored_settings::IgnoredSetting;
-use crate::status::setup::{CertificateExpiry, Purpose, SetupStatus};
+use crate::status::setup::{CertificateExpiry, SetupStatus};
 
 /// A certificate that expires within this many days is a warning.
 const DAYS_WARNING: i64 = 30;
 /// A certificate that expires within this many days is critical.
 const DAYS_CRITICAL: i64 = 3;
 
-/// A section that must be the same on all nodes.
-struct Section {
-    name: &'static str,
-    digest: fn(&SetupStatus) -> &String,
-    /// The effect of a difference on users.
-    impact: &'static str,
-}
-
-const SECTIONS: [Section; 4] = [
-    Section {
-        name: "[payments]",
-        digest: |setup| &setup.payments,
-        impact: "payments in the partitions that they lead are handled differently, or declined",
-    },
-    Section {
-        name: "[mail]",
-        digest: |setup| &setup.mail,
-        impact: "emails from the partitions that they lead are sent differently, or not at all",
-    },
-    Section {
-        name: "[signals]",
-        digest: |setup| &setup.signals,
-        impact: "webhooks from the partitions that they lead are sent differently, or not at all",
-    },
-    Section {
-        name: "[services]",
-        digest: |setup| &setup.services,
-        impact: "units' requests from the partitions that they lead are sent differently, or not at all",
-    },
-];
+/// Of a node with another build.
+const UNKNOWN_USE: CertificateUse = CertificateUse {
+    purpose: "",
+    files: |_| [None, None],
+    is_for_service: true,
+    subject: "node {node}",
+    impact: "then its connections fail",
+    action: "renew it with its issuer, and replace the file",
+};
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let setups: BTreeMap<u64, SetupStatus> = observed
@@ -50,8 +30,9 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
         .filter_map(|(id, status)| Some((id, cluster::setup(status)?)))
         .collect();
     findings.extend(
-        SECTIONS
-            .iter()
+        observed
+            .app_checks
+            .all_shared_sections()
             .filter_map(|section| differs(&setups, section)),
     );
     findings.extend(ignored(observed));
@@ -62,12 +43,18 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let mut reported = Vec::new();
     for (node, certificate) in ends.filter(|(_, end)| end.days_left < DAYS_WARNING) {
         // Nodes share all certificates except their own, so report a shared one only once.
-        let is_shared = certificate.purpose != Purpose::Node;
-        if is_shared && reported.contains(&(certificate.purpose, &certificate.not_after)) {
+        let is_shared = certificate.purpose != NODE_CERTIFICATE;
+        if is_shared && reported.contains(&(&certificate.purpose, &certificate.not_after)) {
             continue;
         }
-        reported.push((certificate.purpose, &certificate.not_after));
-        findings.push(expiring_certificate(node, certificate));
+        reported.push((&certificate.purpose, &certificate.not_after));
+        let mut uses = observed.app_checks.all_certificates();
+        let used = uses.find(|used| used.purpose == certificate.purpose);
+        findings.push(expiring_certificate(
+            node,
+            certificate,
+            used.unwrap_or(&UNKNOWN_USE),
+        ));
     }
 }
 
@@ -96,11 +83,15 @@ fn ignored(observed: &Observations) -> Vec<Finding> {
     nodes.into_iter().map(finding).collect()
 }
 
-fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &Section) -> Option<Finding> {
-    let mut groups: BTreeMap<&String, Vec<u64>> = BTreeMap::new();
+fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &SharedSection) -> Option<Finding> {
+    let mut groups: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
     for (node, setup) in setups {
-        let digest = (section.digest)(setup);
-        if !digest.is_empty() {
+        // An older build lacks some sections.
+        if let Some(digest) = setup
+            .digests
+            .get(section.key)
+            .and_then(|digest| digest.as_str())
+        {
             groups.entry(digest).or_default().push(*node);
         }
     }
@@ -114,8 +105,8 @@ fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &Section) -> Option<Fin
         severity: Severity::Critical,
         subject: node_list(&others),
         cause: format!(
-            "their {} settings differ from those of {}: {}",
-            section.name,
+            "their [{}] settings differ from those of {}: {}",
+            section.key,
             node_list(right),
             section.impact
         ),
@@ -127,55 +118,22 @@ fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &Section) -> Option<Fin
     })
 }
 
-fn expiring_certificate(node: u64, certificate: &CertificateExpiry) -> Finding {
+fn expiring_certificate(
+    node: u64,
+    certificate: &CertificateExpiry,
+    used: &CertificateUse,
+) -> Finding {
     let file = certificate.file.display();
     let directory = certificate
         .file
         .parent()
         .map(|path| path.display().to_string());
     let directory = directory.unwrap_or_default();
-    let (subject, impact, action) = match certificate.purpose {
-        Purpose::Authority => (
-            "the nodes' authority".to_owned(),
-            "then the nodes reject each other",
-            "create a new one with `grid certs create-ca --dir new-certs`, put both ca.crt into one file on every node, then \
-             reissue the nodes' certificates, and remove the old CA from the file (docs/operating/security.md)"
-                .to_owned(),
-        ),
-        Purpose::Node => (
-            format!("node {node}"),
-            "then the other nodes refuse it",
-            format!(
-                "`grid certs create-node --name node-{node} --dir {directory}`, with the node's --address, where ca.key is; \
-                 `grid up` does it automatically. The node reloads the file without a restart"
-            ),
-        ),
-        Purpose::Clients => (
-            "the gateways".to_owned(),
-            "then browsers and clients refuse them",
-            "renew it with its issuer; gateways reload the file without a restart".to_owned(),
-        ),
-        Purpose::Passes => (
-            "passes for Apple Wallet".to_owned(),
-            "then phones reject new passes",
-            "get a new pass type or intermediate certificate in the Apple developer account, and replace the file".to_owned(),
-        ),
-        Purpose::Export => (
-            "the export".to_owned(),
-            "then the export cannot connect to its broker",
-            "renew it with its issuer, and replace the file on every node".to_owned(),
-        ),
-        Purpose::Video => (
-            "the media server".to_owned(),
-            "then browsers and encoders refuse it",
-            "renew it with its issuer, and restart the media server between sales".to_owned(),
-        ),
-        Purpose::BackupStore => (
-            "the backup store".to_owned(),
-            "then scheduled backups may fail",
-            "put the store's new CA into the file on every node, and remove the old one".to_owned(),
-        ),
+    let filled = |text: &str| {
+        text.replace("{node}", &node.to_string())
+            .replace("{directory}", &directory)
     };
+    let (subject, impact, action) = (filled(used.subject), used.impact, filled(used.action));
     let mut evidence = vec![format!("{file}, until {}", certificate.not_after)];
     if !certificate.subject.is_empty() {
         evidence.push(format!(
@@ -204,18 +162,14 @@ mod tests {
     use super::*;
     use crate::status::cluster::ATTACHED_SETUP;
 
-    fn setup(payments: &str, certificates: &[(Purpose, i64)]) -> serde_json::Value {
+    fn setup(digest: &str, certificates: &[(&str, i64)]) -> serde_json::Value {
         let certificates = certificates.iter();
         let setup = SetupStatus {
-            payments: payments.to_owned(),
-            mail: "m".to_owned(),
-            // An older build has no such section.
-            signals: payments.replace("none", ""),
-            services: String::new(),
+            digests: [("signals".to_owned(), digest.into())].into(),
             service_certificates: Vec::new(),
             certificates: certificates
                 .map(|(purpose, days_left)| CertificateExpiry {
-                    purpose: *purpose,
+                    purpose: (*purpose).to_owned(),
                     file: "/etc/spacegrid/certs/a.crt".into(),
                     subject: String::new(),
                     not_after: "2027-01-01T00:00:00Z".to_owned(),
@@ -229,13 +183,13 @@ mod tests {
     #[test]
     fn a_node_with_other_settings_than_most_is_named() {
         let mut observed = healthy();
-        for (id, payments) in [(1, "none"), (2, "shop"), (3, "shop")] {
+        for (id, digest) in [(1, "none"), (2, "shop"), (3, "shop")] {
             let attached = &mut node(&mut observed, id).attached;
-            attached.insert(ATTACHED_SETUP.to_owned(), setup(payments, &[]));
+            attached.insert(ATTACHED_SETUP.to_owned(), setup(digest, &[]));
         }
         let found = by_code(&observed, "settings_differ");
         assert_eq!(found.subject, "node 1");
-        assert!(found.cause.contains("[payments]"), "{found:?}");
+        assert!(found.cause.contains("[signals]"), "{found:?}");
         assert_eq!(examine(&observed).len(), 1);
     }
 
@@ -244,7 +198,7 @@ mod tests {
         let mut observed = healthy();
         for id in [1, 2, 3] {
             let node_left = if id == 2 { -1 } else { 400 };
-            let ends = [(Purpose::Authority, 29), (Purpose::Node, node_left)];
+            let ends = [("authority", 29), (NODE_CERTIFICATE, node_left)];
             let attached = &mut node(&mut observed, id).attached;
             attached.insert(ATTACHED_SETUP.to_owned(), setup("", &ends));
         }

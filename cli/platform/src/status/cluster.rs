@@ -14,7 +14,7 @@ use crate::status::placement::Placement;
 use crate::status::setup::SetupStatus;
 
 /// The key under which a node's status has its gateway's address.
-pub(crate) const ATTACHED_GATEWAY: &str = "gateway";
+pub const ATTACHED_GATEWAY: &str = "gateway";
 /// The key under which a node's status has the state of its pump.
 pub(crate) const ATTACHED_PUMP: &str = "pump";
 
@@ -44,15 +44,12 @@ pub struct ClusterStatus {
 
 /// A node's gateway, in its status.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub struct AttachedGateway {
+pub(crate) struct AttachedGateway {
     /// Its address, such as `http://127.0.0.1:7700`.
     pub(crate) url: String,
     /// The TLS address, if there is one, such as `https://0.0.0.0:7743`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) tls_url: Option<String>,
-    /// Whether buyers can confirm their own payments although the gateway is in mode `token`.
-    #[serde(default)]
-    pub takes_buyers_word: bool,
 }
 
 /// A node's pump, in its status.
@@ -65,12 +62,27 @@ pub(crate) struct AttachedPump {
     pub(crate) writers: Vec<WriterStatus>,
 }
 
+/// Adds a constant part to a node's status, with the applications' fields of that part.
+pub(crate) fn attach_with_apps(
+    client: &grid::NodeClient,
+    key: &'static str,
+    part: &impl Serialize,
+    (effective, configuration): (&grid_config::Settings, &crate::configuration::Configuration),
+) {
+    let mut part = serde_json::to_value(part).unwrap_or_default();
+    let of_apps = (configuration.checks.status_fields)(effective);
+    for (name, value) in of_apps[key].as_object().into_iter().flatten() {
+        part[name] = value.clone();
+    }
+    client.attach(key, move || part.clone());
+}
+
 fn attached<'a, T: Deserialize<'a>>(status: &'a NodeStatus, key: &str) -> Option<T> {
     T::deserialize(status.attached.get(key)?).ok()
 }
 
 /// A node's gateway, if it reports one.
-pub fn gateway(status: &NodeStatus) -> Option<AttachedGateway> {
+pub(crate) fn gateway(status: &NodeStatus) -> Option<AttachedGateway> {
     attached(status, ATTACHED_GATEWAY)
 }
 

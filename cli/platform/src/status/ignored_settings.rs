@@ -175,7 +175,7 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
     let mut of_apps = Settings::KEYS_OF_APPS.to_vec();
     of_apps.extend(app_keys.iter().map(String::as_str));
     // Key prefixes, whether they are unused, the reason, and the alternative to removing the setting.
-    let rules: [(&[&str], bool, &str, &str); 7] = [
+    let rules: [(&[&str], bool, &str, &str); 6] = [
         (
             of_apps.as_slice(),
             !effective.cluster.apps,
@@ -193,12 +193,6 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
             !circumstances.has_database,
             "the node runs without a database",
             "give the node a database",
-        ),
-        (
-            &["mail.", "gateway.identity.phone_mail"],
-            effective.cluster.apps && effective.mail.server_url.is_none(),
-            "no mail server is configured",
-            "set mail.server_url",
         ),
         (
             &[
@@ -229,11 +223,15 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
     let taken = serde_json::json!(configuration.sources.taken_values());
     changed.extend(changed_keys(&taken, &Value::Null));
     let unused = rules.into_iter().filter(|(_, is_unused, ..)| *is_unused);
+    let unused = unused.map(|(prefixes, _, reason, remedy)| (prefixes, &[][..], reason, remedy));
+    let of_apps =
+        (configuration.checks.unused_settings)(effective).filter(|_| effective.cluster.apps);
     unused
-        .flat_map(|(prefixes, _, reason, remedy)| {
+        .chain(of_apps.map(|it| (it.prefixes, it.except, it.reason, it.remedy)))
+        .flat_map(|(prefixes, except, reason, remedy)| {
             let keys = changed.iter();
             keys.filter(move |key| prefixes.iter().any(|prefix| key.starts_with(prefix)))
-                .filter(|key| !READ_WITHOUT_THEIR_SECTION.contains(&key.as_str()))
+                .filter(move |key| !except.contains(&key.as_str()))
                 .map(move |key| {
                     IgnoredSetting::new(key, reason, format!("{remedy}, or remove the setting"))
                 })
@@ -244,9 +242,6 @@ fn unused(circumstances: SettingsContext<'_>) -> Vec<IgnoredSetting> {
         })
         .collect()
 }
-
-/// The links and texts of notifications are prepared with these even without a mail server.
-const READ_WITHOUT_THEIR_SECTION: [&str; 2] = ["mail.pages_url", "mail.texts_dir"];
 
 /// The keys whose value is not the default.
 pub(super) fn changed_keys(settings: &Value, defaults: &Value) -> Vec<String> {
@@ -315,13 +310,16 @@ mod tests {
         let pump = "[pump]\narchive_ended_after_days = 30";
         assert_eq!(ignored(pump, false), ["pump.archive_ended_after_days"]);
         assert_eq!(ignored(pump, true), [""; 0]);
-        assert_eq!(ignored("[payments.loyalty]\npoints = 3", true), [""; 0]);
+        assert_eq!(ignored("[signals.loyalty]\npoints = 3", true), [""; 0]);
         for (text, key) in [
             (
-                "[cluster]\napps = false\n[payments.loyalty]\npoints = 3",
-                "payments.loyalty.points",
+                "[cluster]\napps = false\n[signals.loyalty]\npoints = 3",
+                "signals.loyalty.points",
             ),
-            ("[mail]\nfrom = 'a@example.com'", "mail.from"),
+            (
+                "cluster.apps = false\nmail.from = 'a@example.com'",
+                "mail.from",
+            ),
             (
                 "gateway.identity.unit_claims.chat = ['name']",
                 "gateway.identity.unit_claims.chat",

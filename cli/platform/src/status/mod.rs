@@ -6,7 +6,7 @@ pub(crate) mod ignored_settings;
 pub mod jobs;
 pub(crate) mod keys;
 pub(crate) mod placement;
-pub(crate) mod production;
+pub mod production;
 mod risky_settings;
 pub(crate) mod setup;
 pub(crate) mod sizes;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::configuration::Configuration;
 
-pub(crate) const ATTACHED_PRODUCTION: &str = "production";
+pub const ATTACHED_PRODUCTION: &str = "production";
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -15,25 +15,16 @@ pub(crate) struct ProductionStatus {
     /// Whether `grid up --demo` or `--showcase` started the node.
     pub(crate) is_demo: bool,
     pub(crate) is_showcase: bool,
-    /// Never in a grid without the applications, like `lacks_mail_server`.
-    pub(crate) lacks_payment_provider: bool,
-    pub(crate) lacks_mail_server: bool,
     /// Each key, with its value and the consequence.
     pub(crate) risky_settings: Vec<(String, String)>,
 }
 
 impl ProductionStatus {
     fn new((settings, configuration): (&Settings, &Configuration), is_demo: bool) -> Self {
-        let (payments, has_apps) = (&settings.payments, settings.cluster.apps);
-        let has_provider = payments.provider_url.is_some()
-            || payments.stripe.is_some()
-            || payments.yookassa.is_some();
         Self {
             is_quick_build: cli_shared::quick_build::IS_QUICK,
             is_demo,
             is_showcase: settings.gateway.house.showcase_url.is_some(),
-            lacks_payment_provider: has_apps && !has_provider,
-            lacks_mail_server: has_apps && settings.mail.server_url.is_none(),
             risky_settings: super::risky_settings::find(settings, &configuration.sources),
         }
     }
@@ -43,8 +34,8 @@ impl ProductionStatus {
         settings: (&Settings, &Configuration),
         is_demo: bool,
     ) {
-        let facts = serde_json::to_value(Self::new(settings, is_demo)).unwrap_or_default();
-        client.attach(ATTACHED_PRODUCTION, move || facts.clone());
+        let facts = Self::new(settings, is_demo);
+        super::cluster::attach_with_apps(client, ATTACHED_PRODUCTION, &facts, settings);
     }
 
     /// `None` for a node of an older build.

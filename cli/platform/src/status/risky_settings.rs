@@ -202,10 +202,10 @@ mod tests {
             "signals": {"allow_http": true},
             "pump": {"archive": false, "archive_keep_hours": 1},
         });
-        let newer = crate::configuration::fixtures::configuration("payments.loyalty.points = 100");
+        let newer = crate::configuration::fixtures::configuration("signals.loyalty.points = 100");
         let found = find(&serde_json::from_value(settings).unwrap(), &newer.sources);
         let keys: BTreeSet<&str> = found.iter().map(|(key, _)| key.as_str()).collect();
-        let expected = "cluster.wal_sync gateway.edge.exempt gateway.identity.leeway_s node.log_keep_bytes payments.loyalty.points pump.archive signals.allow_http";
+        let expected = "cluster.wal_sync gateway.edge.exempt gateway.identity.leeway_s node.log_keep_bytes pump.archive signals.allow_http signals.loyalty.points";
         assert_eq!(keys, expected.split(' ').collect());
     }
 }

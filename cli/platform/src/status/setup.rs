@@ -1,8 +1,9 @@
 //! The parts of a node's setup that `grid doctor` checks before they cause failures: whether all nodes have the same settings for
-//! payments, email and outgoing webhooks, and when certificates expire.
+//! outside services, and when certificates expire.
 //!
 //! They are attached to the node's status. Settings appear only as keyed hashes, which show a difference without revealing values.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -13,6 +14,8 @@ use grid_config::{Settings, SharedSecret};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::configuration::Configuration;
+use crate::doctor::CertificateUse;
 use crate::security::certs;
 
 /// How often certificates are read again.
@@ -26,16 +29,9 @@ const CHAIN_BYTES_MAX: u64 = 64 << 10;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SetupStatus {
-    /// The digest of the section `[payments]`.
-    pub(crate) payments: String,
-    /// The digest of the section `[mail]`.
-    pub(crate) mail: String,
-    /// The digest of the section `[signals]` (outgoing webhooks); empty from a node of an older build.
-    #[serde(default)]
-    pub(crate) signals: String,
-    /// Likewise for the sections `[services]`.
-    #[serde(default)]
-    pub(crate) services: String,
+    /// The digest of each [shared section](crate::doctor::SharedSection), by its key.
+    #[serde(flatten)]
+    pub(crate) digests: BTreeMap<String, Value>,
     /// The certificates that the node presents or trusts.
     pub(crate) certificates: Vec<CertificateExpiry>,
     /// Those for outside services. They are listed apart, because older builds cannot read their purposes.
@@ -46,7 +42,8 @@ pub(crate) struct SetupStatus {
 /// A certificate's expiry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CertificateExpiry {
-    pub(crate) purpose: Purpose,
+    /// See [`CertificateUse::purpose`].
+    pub(crate) purpose: String,
     pub(crate) file: PathBuf,
     /// Of the file's certificate that expires first; empty from a node of an older build.
     #[serde(default)]
@@ -57,38 +54,12 @@ pub(crate) struct CertificateExpiry {
     pub(crate) days_left: i64,
 }
 
-/// The use of a certificate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Purpose {
-    /// The CA, with which nodes verify each other.
-    Authority,
-    /// Authenticates this node to its peers.
-    Node,
-    /// Authenticates the gateway to TLS clients.
-    Clients,
-    /// Signs Apple Wallet passes.
-    Passes,
-    /// Authenticates the export to its broker, or the broker to the export.
-    Export,
-    /// Authenticates the media server.
-    Video,
-    /// The CA of the backup store.
-    BackupStore,
-}
-
-impl Purpose {
-    const fn is_for_service(self) -> bool {
-        matches!(self, Self::Export | Self::Video | Self::BackupStore)
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct Setup {
-    /// The settings of payments, mail, webhooks and services. Their files are hashed for each status, since they are reloaded.
-    sections: [Value; 4],
+    /// The shared sections. Their files are hashed for each status, since they are reloaded.
+    sections: Vec<(&'static str, Value)>,
     digest_key: SharedSecret,
-    files: Vec<(Purpose, PathBuf)>,
+    files: Vec<(&'static CertificateUse, PathBuf)>,
     read: Mutex<Option<(Instant, Vec<CertificateExpiry>)>>,
 }
 
@@ -96,70 +67,43 @@ impl Setup {
     /// The digests are keyed with `ticket_key`, so that the settings cannot be guessed from them.
     pub(crate) fn new(
         settings: &Settings,
-        values_of_apps: &Value,
+        configuration: &Configuration,
         ticket_key: &[u8; SECRET_BYTES],
     ) -> Self {
-        let section = |name: &str, section: Result<Value, serde_json::Error>| {
-            let mut section = section.unwrap_or_default();
-            if let Some(of_apps) = values_of_apps.get(name) {
-                section = Value::Array(vec![section, of_apps.clone()]);
+        let sections = configuration.checks.all_shared_sections().map(|section| {
+            let released = (section.value)(settings);
+            match configuration.values_of_apps.get(section.key) {
+                Some(newer) => (section.key, Value::Array(vec![released, newer.clone()])),
+                None => (section.key, released),
             }
-            section
-        };
-        let gateway = &settings.gateway;
-        let apple = gateway.passes.apple.as_ref();
-        let files = [
-            (Purpose::Authority, settings.node.tls_ca_file.clone()),
-            (Purpose::Node, settings.node.tls_certificate_file.clone()),
-            (Purpose::Clients, gateway.tls.certificate_file.clone()),
-            (
-                Purpose::Passes,
-                apple.map(|apple| apple.certificate_file.clone()),
-            ),
-            (
-                Purpose::Passes,
-                apple.map(|apple| apple.intermediate_file.clone()),
-            ),
-            (Purpose::Export, settings.export.tls_ca_file.clone()),
-            (
-                Purpose::Export,
-                settings.export.tls_certificate_file.clone(),
-            ),
-            (Purpose::Video, settings.video.tls_certificate_file.clone()),
-            (Purpose::BackupStore, settings.backup.ca_file.clone()),
-        ];
-        let files = files.into_iter();
+        });
+        let files = configuration.checks.all_certificates().flat_map(|used| {
+            let files = (used.files)(settings).into_iter().flatten();
+            files.map(move |file| (used, file.clone()))
+        });
         Self {
-            sections: [
-                section("payments", serde_json::to_value(&settings.payments)),
-                section("mail", serde_json::to_value(&settings.mail)),
-                section("signals", serde_json::to_value(&settings.signals)),
-                section("services", serde_json::to_value(&settings.services)),
-            ],
+            sections: sections.collect(),
             digest_key: SharedSecret::new(*ticket_key),
-            files: files
-                .filter_map(|(purpose, file)| Some((purpose, file?)))
-                .collect(),
+            files: files.collect(),
             read: Mutex::default(),
         }
     }
 
     /// The current status. The certificates' data is cached for [`CERTIFICATES_PAUSE`].
     pub(crate) fn status(&self) -> SetupStatus {
-        let [payments, mail, signals, services] = self.sections.clone().map(|mut section| {
+        let digests = self.sections.iter().cloned().map(|(key, mut section)| {
             hash_files(&mut section);
             let hash = blake3::keyed_hash(self.digest_key.reveal(), section.to_string().as_bytes());
-            hash.to_hex()[..16].to_owned()
+            (key.to_owned(), hash.to_hex()[..16].into())
         });
-        let (service_certificates, certificates) = self
-            .certificates()
-            .into_iter()
-            .partition(|certificate| certificate.purpose.is_for_service());
+        let is_for_service = |certificate: &CertificateExpiry| {
+            let mut uses = self.files.iter().map(|(used, _)| used);
+            uses.any(|used| used.is_for_service && used.purpose == certificate.purpose)
+        };
+        let (service_certificates, certificates) =
+            self.certificates().into_iter().partition(is_for_service);
         SetupStatus {
-            payments,
-            mail,
-            signals,
-            services,
+            digests: digests.collect(),
             certificates,
             service_certificates,
         }
@@ -172,14 +116,14 @@ impl Setup {
         {
             return known.clone();
         }
-        let found = self.files.iter().filter_map(|(purpose, file)| {
-            if purpose.is_for_service() && fs::metadata(file).ok()?.len() > CHAIN_BYTES_MAX {
+        let found = self.files.iter().filter_map(|(used, file)| {
+            if used.is_for_service && fs::metadata(file).ok()?.len() > CHAIN_BYTES_MAX {
                 return None;
             }
             // The code that uses a certificate reports it if it is unreadable.
             let certificate = certs::first_to_expire(file)?;
             Some(CertificateExpiry {
-                purpose: *purpose,
+                purpose: used.purpose.to_owned(),
                 file: file.clone(),
                 subject: certificate.subject,
                 not_after: certificate.not_after,
@@ -219,35 +163,38 @@ fn content(path: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::configuration::fixtures::configuration;
 
     #[test]
     fn settings_digests_do_not_depend_on_file_paths() {
         let folder = tempfile::tempdir().expect("temporary directory");
-        let digest = |place: &str, key: &str, from: &str| {
+        let digest = |place: &str, key: &str, origin: &str| {
             let path = folder.path().join(place);
             fs::write(&path, key).expect("written");
-            let mut settings = Settings::default();
-            settings.mail.user = Some("house".to_owned());
-            settings.mail.password_file = Some(path);
-            settings.mail.from = from.to_owned();
-            let status = Setup::new(&settings, &Value::Null, &[3; SECRET_BYTES]).status();
-            assert_eq!(status.payments.len(), 16);
-            status.mail
+            let text = format!(
+                "[services.pay]\norigin = '{origin}'\nheaders_file = '{}'",
+                path.display()
+            );
+            digests(&text)["services"].clone()
         };
-        let known = digest("a", "secret\n", "a@example.com");
-        assert_eq!(digest("b", "secret", "a@example.com"), known);
-        assert_ne!(digest("a", "other", "a@example.com"), known);
-        assert_ne!(digest("a", "secret", "b@example.com"), known);
+        let known = digest("a", "secret\n", "https://a.example");
+        assert_eq!(digest("b", "secret", "https://a.example"), known);
+        assert_ne!(digest("a", "other", "https://a.example"), known);
+        assert_ne!(digest("a", "secret", "https://b.example"), known);
+    }
+
+    fn digests(text: &str) -> BTreeMap<String, Value> {
+        let configuration = configuration(text);
+        Setup::new(&configuration.settings, &configuration, &[3; SECRET_BYTES])
+            .status()
+            .digests
     }
 
     #[test]
     fn an_applications_key_changes_only_the_digest_of_its_section() {
-        let status =
-            |own: &Value| Setup::new(&Settings::default(), own, &[3; SECRET_BYTES]).status();
-        let without = status(&Value::Null);
-        let with = status(&serde_json::json!({"payments": {"points": 5}}));
-        assert_ne!(with.payments, without.payments);
-        assert_eq!(with.mail, without.mail);
+        let (without, with) = (digests(""), digests("signals.loyalty.points = 5"));
+        assert_ne!(with["signals"], without["signals"]);
+        assert_eq!(with["services"], without["services"]);
     }
 
     #[test]
@@ -260,10 +207,9 @@ mod tests {
         settings.node.tls_ca_file = Some(certificates.ca());
         settings.node.tls_certificate_file = Some(certificates.node(1).0);
         settings.export.tls_ca_file = Some(certificates.ca());
-        settings.video.tls_certificate_file = Some(certificates.node(1).0);
         settings.backup.ca_file = Some(certificates.ca());
-        let setup = Setup::new(&settings, &Value::Null, &[3; SECRET_BYTES]);
-        assert_eq!(setup.status().service_certificates.len(), 3);
+        let setup = Setup::new(&settings, &configuration(""), &[3; SECRET_BYTES]);
+        assert_eq!(setup.status().service_certificates.len(), 2);
         let ends = || {
             let ends = setup.status().certificates.into_iter();
             ends.map(|end| (end.purpose, end.days_left))

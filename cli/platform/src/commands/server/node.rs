@@ -45,7 +45,9 @@ use crate::security::audit_log;
 use crate::security::certs::Certificates;
 use crate::security::keys::{read_identity_ring, read_server_keys};
 use crate::security::reloads;
-use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway};
+use crate::status::cluster::{
+    self, ATTACHED_GATEWAY, ATTACHED_NO_APPS, ATTACHED_SETUP, AttachedGateway,
+};
 use crate::status::ignored_settings::{IgnoredSettings, SettingsContext};
 use crate::status::placement::Placement;
 use crate::status::production::ProductionStatus;
@@ -113,7 +115,7 @@ async fn run_until_end(
     let database_url = node_database::address(&args, started.is_some())?;
     let (mode, keys) = mode(&args, &settings, &ticket_key)?;
     let schedule = node_backups::schedule(&args, &settings)?;
-    let setup = Setup::new(&settings, &configuration.values_of_apps, ticket_key.first());
+    let setup = Setup::new(&settings, &configuration, ticket_key.first());
     let _lock = lock(&args.node_dir, "node").await?;
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
@@ -153,7 +155,7 @@ async fn run_until_end(
     node.serves_clients();
     control.has_started = true;
     tracing::info!(node = args.node_id, gateway = %gateway.address(), "the node has started");
-    attach(&node.client(), &gateway, &settings);
+    attach(&node.client(), &gateway, (&settings, &configuration));
     ignored.report(&node.client());
     let _reloads = reloads::watch(node.client().jobs());
     let _recording = record_instance(&args, &node.client());
@@ -539,21 +541,16 @@ async fn serve(
 }
 
 /// Adds the gateway's addresses, and the lack of applications, to the node's status.
-fn attach(client: &GridClient<Platform>, gateway: &Gateway, settings: &Settings) {
-    if !settings.cluster.apps {
+fn attach(client: &GridClient<Platform>, gateway: &Gateway, settings: (&Settings, &Configuration)) {
+    if !settings.0.cluster.apps {
         client.attach(ATTACHED_NO_APPS, || true.into());
     }
-    let identity = &settings.gateway.identity;
     let url = format!("http://{}", gateway.address());
     let tls_url = gateway.tls_address().map(|at| format!("https://{at}"));
-    let attached = AttachedGateway {
-        url,
-        tls_url,
-        takes_buyers_word: settings.cluster.apps
-            && identity.mode == IdentityMode::Token
-            && identity.buyers_may_confirm,
-    };
-    client.attach(ATTACHED_GATEWAY, move || {
-        serde_json::to_value(&attached).unwrap_or_default()
-    });
+    cluster::attach_with_apps(
+        client,
+        ATTACHED_GATEWAY,
+        &AttachedGateway { url, tls_url },
+        settings,
+    );
 }

@@ -1,12 +1,12 @@
-//! Findings about who may confirm the payment of tickets, test keys, long checkout queues, lost payments, and the backlog of notifications.
+//! The applications' part of `grid doctor`, and the findings about long checkout queues, lost payments and waiting notifications.
+
+mod setup;
 
 use app_providers::{
-    ATTACHED_CHECKOUT_QUEUES, ATTACHED_NO_LIVE_KEY, ATTACHED_RECONCILIATION, LongQueue,
-    ReconciliationHealth,
+    ATTACHED_CHECKOUT_QUEUES, ATTACHED_RECONCILIATION, LongQueue, ReconciliationHealth,
 };
 use app_rules::accounts::person::{BACKLOG_BYTES_MAX, BacklogStatus, USER_BACKLOG_MAX};
-use cli_platform::doctor::{Finding, Severity, node_list};
-use cli_platform::status::cluster::{self, AttachedGateway};
+use cli_platform::doctor::{AppChecks, AppObservations, Finding, Severity, outages};
 use grid::NodeStatus;
 use grid_core::PartitionId;
 use serde::Deserialize;
@@ -22,12 +22,24 @@ struct PartitionBacklog {
     backlog: BacklogStatus,
 }
 
-pub(crate) fn check(statuses: &[&NodeStatus], backlogs: &Value) -> Vec<Finding> {
-    let gateways = statuses
-        .iter()
-        .filter_map(|status| Some((status.node_id, cluster::gateway(status)?)));
-    let mut findings = Vec::from_iter(buyers_confirm(gateways));
-    findings.extend(test_payments(statuses));
+pub(crate) const CHECKS: &AppChecks = &AppChecks {
+    route: Some("/admin/v1/outbox/backlog"),
+    diagnose,
+    status_fields: setup::status_fields,
+    shared_sections: setup::SHARED_SECTIONS,
+    certificates: setup::CERTIFICATES,
+    unused_settings: setup::unused_settings,
+};
+
+fn diagnose(observed: AppObservations<'_>) -> Vec<Finding> {
+    let (statuses, backlogs) = (observed.statuses, observed.response);
+    let attached = Vec::from_iter(
+        statuses
+            .iter()
+            .map(|status| (status.node_id, &status.attached)),
+    );
+    let mut findings = setup::checklist(&attached, observed.is_for_production);
+    findings.extend(outages(statuses, setup::outage_advice));
     for queues in statuses
         .iter()
         .filter_map(|status| status.attached.get(ATTACHED_CHECKOUT_QUEUES))
@@ -41,37 +53,6 @@ pub(crate) fn check(statuses: &[&NodeStatus], backlogs: &Value) -> Vec<Finding> 
         findings.extend(dropped_notifications(&backlog, now_ms.unwrap_or_default()));
     }
     findings
-}
-
-fn buyers_confirm(gateways: impl Iterator<Item = (u64, AttachedGateway)>) -> Option<Finding> {
-    let affected = gateways.filter(|(_, gateway)| gateway.takes_buyers_word);
-    let nodes: Vec<u64> = affected.map(|(id, _)| id).collect();
-    (!nodes.is_empty()).then(|| Finding {
-        code: "buyers_confirm_payments",
-        severity: Severity::Notice,
-        subject: node_list(&nodes),
-        cause: "gateway.identity.buyers_may_confirm is on: any buyer can get tickets without proof of payment"
-            .to_owned(),
-        evidence: Vec::new(),
-        action: "let the shop's server confirm holds, with a token of the role cashier, and turn the setting off \
-                 (docs/operating/identity.md)"
-            .to_owned(),
-    })
-}
-
-fn test_payments(statuses: &[&NodeStatus]) -> Option<Finding> {
-    let affected = statuses
-        .iter()
-        .filter(|status| status.attached.get(ATTACHED_NO_LIVE_KEY) == Some(&Value::Bool(true)));
-    let nodes: Vec<u64> = affected.map(|status| status.node_id).collect();
-    (!nodes.is_empty()).then(|| Finding {
-        code: "test_payments",
-        severity: Severity::Notice,
-        subject: node_list(&nodes),
-        cause: "a payment provider has no live key: with a test key a test card buys real tickets, and with any other no payment works".to_owned(),
-        evidence: Vec::new(),
-        action: "before you sell, put the live secret key, without quotes, into the provider's secret_key_file (docs/guides/payments.md)".to_owned(),
-    })
 }
 
 fn reconciliation(statuses: &[&NodeStatus]) -> Vec<Finding> {
@@ -183,23 +164,14 @@ mod tests {
     }
 
     #[test]
-    fn gateways_that_let_buyers_confirm_their_own_payment_are_reported() {
-        let gateways = [(1, false), (3, true)].map(|(id, is_on)| {
-            let gateway = json!({"url": "http://127.0.0.1:7700", "takes_buyers_word": is_on});
-            (id, serde_json::from_value(gateway).expect("a gateway"))
-        });
-        let found = buyers_confirm(gateways.into_iter()).expect("a finding");
-        assert_eq!(
-            (found.code, found.severity, found.subject.as_str()),
-            ("buyers_confirm_payments", Severity::Notice, "node 3")
-        );
-    }
-
-    #[test]
     fn a_notification_backlog_is_reported_and_drops_are_reported_for_a_day() {
         let dropped = json!({"count": 2, "last_at": "1970-01-01T00:00:00Z"});
         let response = json!([{"partition": 1, "backlog": {"waiting": 9, "bytes": 60_000_000, "dropped": dropped}}]);
-        let found = check(&[], &response);
+        let found = diagnose(AppObservations {
+            statuses: &[],
+            response: &response,
+            is_for_production: false,
+        });
         let codes: Vec<_> = found.iter().map(|finding| finding.code).collect();
         assert_eq!(codes, ["notifications_wait", "notifications_dropped"]);
         assert_eq!(found[0].severity, Severity::Critical);
