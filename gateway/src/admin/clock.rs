@@ -6,13 +6,13 @@ use serde::Serialize;
 use crate::connection::http::{AuthenticatedCaller, HttpResult, ok};
 use crate::shared::SharedState;
 
-#[derive(Serialize)]
-struct Confirmed {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct Confirmed {
     /// The nodes that responded.
     nodes: Vec<NodeClock>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, schemars::JsonSchema)]
 struct NodeClock {
     node_id: NodeId,
     /// The time that the node accepted, in milliseconds since the Unix epoch; `null` if it already trusted its clock.

@@ -15,15 +15,22 @@ use crate::connection::http::{self, AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::SharedState;
 
-/// The body of `POST /admin/v1/scale`.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ScaleBody {
     /// The settings to change. The others keep their values.
+    #[schemars(schema_with = "some_settings")]
     settings: Map<String, Value>,
 }
 
-/// The body of `POST /admin/v1/scale/driver`.
+fn some_settings(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    let mut fields = json!(ScalingSettings::default());
+    for field in fields.as_object_mut().into_iter().flat_map(Map::values_mut) {
+        *field = json!({"type": if field.is_boolean() { "boolean" } else { "integer" }});
+    }
+    schemars::json_schema!({"type": "object", "properties": fields, "additionalProperties": false})
+}
+
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DriverBody {
@@ -31,7 +38,7 @@ pub struct DriverBody {
     error: Option<String>,
 }
 
-/// The body of `POST /admin/v1/placement`. An absent list keeps its value.
+/// An absent list keeps its value.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PlacementBody {
@@ -131,7 +138,7 @@ pub(super) async fn release(
     match or_failure(node.release_partition(entity, deadline).await)? {
         true => ok(&json!({"released": entity})),
         false => Err(Failure::not_found(
-            "no partition is reserved for that sale; `grid placement` lists the reservations",
+            "no partition is reserved for that ID; `grid placement` lists the reservations",
         )
         .into()),
     }

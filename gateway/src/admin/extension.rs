@@ -38,7 +38,7 @@ impl ConsoleBackend {
         routes: AdminRoutes,
         subscribe: impl Fn() -> watch::Receiver<Arc<str>> + Send + Sync + 'static,
     ) -> Self {
-        let AdminRoutes { router, table } = routes;
+        let AdminRoutes { router, table, .. } = routes;
         let routes = Router::new()
             .nest("/admin/v1", router)
             .fallback(async || AdminError::NotFound("there is no such address".to_owned()))

@@ -101,10 +101,10 @@ struct Warning {
     message: String,
 }
 
-/// The body of `POST /admin/v1/replicas`.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReplicasBody {
+    /// 1, 3, 5 or 7.
     replicas: u32,
     #[serde(default)]
     dry_run: bool,

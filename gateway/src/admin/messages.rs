@@ -14,11 +14,13 @@ use crate::connection::http::{self, HttpResult, ok};
 use crate::failure::Failure;
 use crate::shared::SharedState;
 
-#[derive(Serialize)]
-struct SuspendedDelivery {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct SuspendedDelivery {
     /// The sender, whose delivery is suspended.
+    #[schemars(with = "u32")]
     partition: PartitionId,
     /// The receiver, whose received messages do not match those sent.
+    #[schemars(with = "u32")]
     with: PartitionId,
 }
 
@@ -57,8 +59,9 @@ pub(super) async fn resume_delivery(
     ok(&serde_json::json!({}))
 }
 
-#[derive(Serialize)]
-struct UndecodableMessages {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct UndecodableMessages {
+    #[schemars(with = "u32")]
     partition: PartitionId,
     /// Grouped by sending partition.
     unread: Vec<UnreadMessages>,

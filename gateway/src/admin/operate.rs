@@ -36,8 +36,9 @@ pub struct Target {
     node: NodeId,
 }
 
-#[derive(Serialize)]
-struct SnapshotTaken {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct SnapshotTaken {
+    #[schemars(with = "u32")]
     partition: PartitionId,
     node_id: NodeId,
     index: u64,

@@ -36,8 +36,10 @@ pub(crate) const FAILING: &str = "failing_jobs";
 /// The jobs of a node that does not respond within this time are left out.
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
-#[derive(Serialize)]
+#[derive(Serialize, schemars::JsonSchema)]
+#[schemars(rename = "OutboxJob")]
 pub(crate) struct OpenJob {
+    #[schemars(with = "u32")]
     partition: PartitionId,
     number: u64,
     /// The entity that created the job.
@@ -48,6 +50,7 @@ pub(crate) struct OpenJob {
     given_up: Option<String>,
     /// Whether the job waits for an operator's release, because this grid is a copy of the one that created it.
     is_held: bool,
+    #[schemars(with = "String")]
     kind: JobKind,
     /// The money that the job would move, in words.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -62,16 +65,28 @@ pub(crate) struct OpenJob {
     next_try_at: Option<String>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(super) struct ListOptions {
+    /// List the jobs of all reachable nodes that have failed, or whose last attempt did; at most 100 of each node.
     #[serde(default)]
     failing: bool,
+    /// Return an object instead, with each reachable node's list by its ID, or null if the node sends none.
     #[serde(default)]
     all: bool,
 }
 
-/// Lists the open jobs of the partitions that this node leads. With `?failing=true`, lists the jobs of all reachable nodes that
-/// have failed or whose last attempt did. `?all=true` returns each reachable node's list by its ID, or `null` if it sends none.
+#[derive(schemars::JsonSchema)]
+#[serde(untagged)]
+#[expect(
+    dead_code,
+    reason = "other nodes' lists are passed on as JSON, and this only describes them"
+)]
+pub(super) enum JobLists {
+    One(Vec<OpenJob>),
+    ByNode(BTreeMap<String, Option<Vec<OpenJob>>>),
+}
+
+/// Lists the open jobs of the partitions that this node leads.
 pub(super) async fn list(shared: SharedState, Query(options): Query<ListOptions>) -> HttpResult {
     let node = shared.node()?;
     if options.all {

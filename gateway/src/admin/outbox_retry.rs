@@ -10,8 +10,7 @@ use grid::{GridClient, LeaderCommand};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
 use processing_unit::{LEVEL_PLACEMENT_POLICY, Platform};
-use serde::Deserialize;
-use serde_json::json;
+use serde::{Deserialize, Serialize};
 
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
@@ -43,9 +42,18 @@ pub(crate) fn failed_jobs(shared: &Shared, node: &GridClient<Platform>) -> Faile
     failed
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(super) struct RetryOptions {
+    /// Retry only jobs of this kind.
     kind: Option<String>,
+}
+
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct Retried {
+    /// The number of jobs.
+    retried: usize,
+    /// Whether to send the request again for further jobs.
+    has_more: bool,
 }
 
 pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOptions>) -> HttpResult {
@@ -87,5 +95,5 @@ pub(super) async fn retry(shared: SharedState, Query(options): Query<RetryOption
     let all = results.try_for_each(async |_| Ok(())).await;
     // Other jobs were retried before the error, or at the same time.
     all.map_err(|error| Failure::from(error).after_applied_step())?;
-    ok(&json!({"retried": retried, "has_more": has_more}))
+    ok(&Retried { retried, has_more })
 }

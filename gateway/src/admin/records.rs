@@ -23,12 +23,14 @@ use crate::protocol::page::Page;
 use crate::shared::{Shared, SharedState};
 
 /// A state record of a declared domain, as also stored in SQL.
-#[derive(Serialize)]
-struct RecordView {
+#[derive(Debug, Serialize, schemars::JsonSchema)]
+pub struct RecordView {
+    /// The record's type.
     kind: &'static str,
     entity: Uuid,
     /// Distinguishes the records of one kind within an entity, such as a row's key.
     part: String,
+    #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
     data: Box<RawValue>,
 }
 
@@ -106,8 +108,11 @@ pub fn record_page(
 }
 
 /// An application replaces this route, since only it can decode its records.
-pub(crate) fn platform_records_route() -> AdminRoutes<Arc<Shared>> {
-    AdminRoutes::default().export("/partitions/{partition}/records", records)
+pub fn platform_records_route() -> AdminRoutes<Arc<Shared>> {
+    AdminRoutes::default()
+        .export("/partitions/{partition}/records", records)
+        .described("records", "List the current records of a partition.")
+        .lists::<RecordView>()
 }
 
 async fn records(

@@ -6,9 +6,16 @@ use processing_unit::UserId;
 use serde_json::json;
 use uuid::Uuid;
 
+use serde::Serialize;
+
 use crate::auth::{RestoreCutoff, sessions};
 use crate::connection::http::{self, AuthenticatedCaller, HttpResult, ok};
 use crate::shared::SharedState;
+
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct Revoked {
+    user_id: Uuid,
+}
 
 pub(super) async fn revoke(
     shared: SharedState,
@@ -25,7 +32,7 @@ pub(super) async fn revoke(
     if let Some(audit) = shared.identity.audit() {
         audit.revoked(user_id, operator.caller.address);
     }
-    ok(&json!({"user_id": user_id}))
+    ok(&Revoked { user_id })
 }
 
 /// Lists this node's copy of the revocations that are still needed, the newest first.

@@ -17,15 +17,16 @@ struct Nodes {
     nodes: Vec<NodeReport>,
 }
 
-#[derive(Serialize)]
-struct Digests {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct Digests {
+    #[schemars(with = "u32")]
     partition: PartitionId,
     /// Whether all replicas that answered at the same index have the same state.
     agree: bool,
     replicas: Vec<DigestEntry>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, schemars::JsonSchema)]
 struct DigestEntry {
     node_id: NodeId,
     applied_index: Option<u64>,

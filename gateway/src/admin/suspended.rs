@@ -21,14 +21,16 @@ use crate::shared::{Shared, SharedState};
 /// A partition that does not respond within this time is reported as unreachable.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);
 
-#[derive(Default, Serialize)]
-struct SuspendedWork {
+#[derive(Default, Serialize, schemars::JsonSchema)]
+pub(super) struct SuspendedWork {
     partitions: Vec<PartitionWork>,
+    #[schemars(with = "Vec<u32>")]
     unreachable: Vec<PartitionId>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, schemars::JsonSchema)]
 struct PartitionWork {
+    #[schemars(with = "u32")]
     partition: PartitionId,
     #[serde(flatten)]
     listing: Listing,

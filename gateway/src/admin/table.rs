@@ -1,11 +1,13 @@
-//! Declares admin routes together with the access that each needs. The guard enforces the table, and `GET /admin/v1/routes`
-//! lists it.
+//! Declares admin routes together with the access that each needs. The guard enforces the table, `GET /admin/v1/routes` lists it,
+//! and the API documents have its [descriptions](super::description).
 
 use axum::Router;
 use axum::handler::Handler;
 use axum::http::Method;
 use axum::routing::{MethodRouter, get, post};
 use serde::Serialize;
+
+use super::description::Description;
 
 /// The kind of a route, from the least guarded to the most. Each is described at its method of [`AdminRoutes`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -18,12 +20,15 @@ pub(crate) enum Access {
     AdminOnly,
 }
 
-#[derive(Clone, Copy, Debug, Serialize)]
-pub(crate) struct AdminRoute {
-    method: &'static str,
+#[derive(Clone, Debug, Serialize)]
+pub struct AdminRoute {
+    pub method: &'static str,
     /// Relative to `/admin/v1`.
-    path: &'static str,
+    pub path: &'static str,
     access: Access,
+    /// Empty for the released path of a renamed route, and for the console's own routes.
+    #[serde(skip)]
+    pub description: Description,
 }
 
 impl AdminRoute {
@@ -55,7 +60,8 @@ pub(super) fn access_of<'a>(
 #[must_use]
 pub struct AdminRoutes<S = ()> {
     pub(crate) router: Router<S>,
-    pub(crate) table: Vec<AdminRoute>,
+    pub table: Vec<AdminRoute>,
+    last_handler: Option<MethodRouter<S>>,
 }
 
 impl<S: Clone + Send + Sync + 'static> Default for AdminRoutes<S> {
@@ -63,6 +69,7 @@ impl<S: Clone + Send + Sync + 'static> Default for AdminRoutes<S> {
         Self {
             router: Router::new(),
             table: Vec::new(),
+            last_handler: None,
         }
     }
 }
@@ -108,12 +115,24 @@ impl<S: Clone + Send + Sync + 'static> AdminRoutes<S> {
             method,
             path,
             access,
+            description: Description::default(),
         });
+        self.last_handler = Some(handler.clone());
         self.router = self.router.route(path, handler);
         self
     }
 
-    pub(crate) fn merge(mut self, other: Self) -> Self {
+    /// Also serves the route that was declared last under its path in earlier releases. This ends its description.
+    pub(super) fn released_as(mut self, path: &'static str, id: &'static str) -> Self {
+        let (Some(route), Some(handler)) = (self.table.last_mut(), self.last_handler.take()) else {
+            return self;
+        };
+        route.description.released = Some((path, id));
+        let (method, access) = (route.method, route.access);
+        self.declare(method, path, access, handler)
+    }
+
+    pub fn merge(mut self, other: Self) -> Self {
         self.table.extend(other.table);
         self.router = self.router.merge(other.router);
         self
@@ -123,6 +142,7 @@ impl<S: Clone + Send + Sync + 'static> AdminRoutes<S> {
         AdminRoutes {
             router: self.router.with_state(state),
             table: self.table,
+            last_handler: None,
         }
     }
 }
@@ -137,6 +157,7 @@ mod tests {
             method,
             path,
             access,
+            description: Description::default(),
         };
         let table = [
             row("GET", "/units/{unit}", Access::Read),

@@ -224,11 +224,20 @@ pub struct Bulk {
     operations: Vec<SpaceOperation>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BulkResults {
+    results: Vec<BulkResult>,
+}
+
+#[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 enum BulkResult {
     Done(SpaceResult),
-    Failed { error: Value },
+    Failed {
+        /// Its `code`, `message` and any `detail`.
+        #[schemars(with = "serde_json::Map<String, Value>")]
+        error: Value,
+    },
 }
 
 impl Bulk {
@@ -258,7 +267,9 @@ impl Bulk {
             .into_values()
             .map(|chain| run_in_order(shared, access, key, chain));
         let results: BTreeMap<_, _> = join_all(chains).await.into_iter().flatten().collect();
-        let response = BTreeMap::from([("results", Vec::from_iter(results.into_values()))]);
+        let response = BulkResults {
+            results: results.into_values().collect(),
+        };
         serde_json::value::to_raw_value(&response)
             .map_err(|_| Failure::new(ErrorCode::Internal, "the response could not be serialised"))
     }

@@ -15,7 +15,7 @@ pub(crate) mod reads;
 pub(crate) mod rest;
 mod scope;
 pub(crate) mod take;
-mod views;
+pub(crate) mod views;
 pub(crate) mod watch;
 
 pub(crate) use access::Access;

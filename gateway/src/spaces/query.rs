@@ -133,6 +133,29 @@ async fn serve(
     sent.page(context.shared, &access, context.coverage).await
 }
 
+/// A query as the parameters of a URL.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct UrlQuery {
+    /// Only if the path names none.
+    space: Option<String>,
+    /// The start of the keys.
+    prefix: Option<String>,
+    /// A JSON object. For each indexed field a value, or a range with `gt`, `gte`, `lt` or `lte`.
+    #[serde(rename = "where")]
+    conditions: Option<String>,
+    /// From 1 to 1,000.
+    limit: Option<u32>,
+    /// The `next` of the previous page.
+    after: Option<String>,
+    /// Begin with the last entry.
+    reverse: Option<bool>,
+    /// Only the entries in this state.
+    state: Option<SpaceState>,
+    /// Leave out the partitions that are down or late.
+    partial: Option<bool>,
+}
+
 impl SpaceQuery {
     pub(super) fn prefix(&self) -> &str {
         self.prefix.as_deref().unwrap_or_default()
@@ -140,21 +163,7 @@ impl SpaceQuery {
 
     /// `in_path` is the space that the URL's path names.
     pub(crate) fn from_url(uri: &Uri, in_path: Option<&str>) -> Result<(Self, Coverage), Failure> {
-        #[derive(Deserialize, JsonSchema)]
-        #[serde(deny_unknown_fields)]
-        struct InUrl {
-            space: Option<String>,
-            prefix: Option<String>,
-            #[serde(rename = "where")]
-            conditions: Option<String>,
-            limit: Option<u32>,
-            after: Option<String>,
-            reverse: Option<bool>,
-            state: Option<SpaceState>,
-            partial: Option<bool>,
-        }
-
-        let sent: InUrl = RawRequest::Query(uri).read_with_hints()?;
+        let sent: UrlQuery = RawRequest::Query(uri).read_with_hints()?;
         let space = sent.space.xor(in_path.map(str::to_owned));
         let query = Self {
             space: space

@@ -74,7 +74,7 @@ pub struct FinalAnswer {
 }
 
 /// An open request, as operators see it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ListedRequest {
     /// A service knows it as the `Idempotency-Key`.
     pub id: Uuid,

@@ -160,20 +160,25 @@ impl UnitStatus {
 }
 
 /// A unit's versions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Description {
     /// The epoch of the last change that this partition has applied.
     pub epoch: u64,
     /// `None` before the first activation and during removal.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
     pub active: Option<VersionInfo>,
     /// The version to which a rollback would return.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
     pub previous: Option<VersionInfo>,
     /// The change that is under way.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
     pub pending: Option<Progress>,
     /// The last completed changes, oldest first.
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
     pub history: Vec<HistoryEntry>,
     /// The limits that an operator has set.
     #[serde(default, skip_serializing_if = "is_default")]
+    #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
     pub limits: Limits,
 }
 
@@ -249,7 +254,7 @@ pub struct LogLine {
 }
 
 /// One page of a listing over all partitions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Page<T> {
     /// At most [`PAGE_ITEMS_MAX`](crate::limits::PAGE_ITEMS_MAX).
     pub items: Vec<T>,
@@ -260,7 +265,7 @@ pub struct Page<T> {
 }
 
 /// An entity in a listing.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct EntitySummary {
     /// The entity, as `type/id`.
     pub entity: String,
@@ -277,7 +282,7 @@ pub struct EntitySummary {
 }
 
 /// A page of a stored entity. Values and inputs are JSON in strings, so that no reader rounds their numbers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct EntityDetails {
     /// Its name and figures.
     pub summary: EntitySummary,
@@ -291,13 +296,14 @@ pub struct EntityDetails {
 }
 
 /// A timer of an entity.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct StoredTimer {
     /// The handler's name.
     pub name: String,
     /// The key that the unit has chosen.
     pub key: String,
     /// `None` if it has failed.
+    #[schemars(with = "Option<u64>")]
     pub at: Option<Timestamp>,
     /// JSON text.
     pub input: String,
@@ -343,15 +349,17 @@ impl TryFrom<String> for TaskId {
 }
 
 /// A timer, message or webhook that waits for a deployment or an operator.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FailedTask {
     /// The timer's entity, the message's receiver or the webhook's sender, as `type/id`.
     pub entity: String,
     /// That entity's partition key.
     pub key: Uuid,
     /// Unique within the entity.
+    #[schemars(with = "String")]
     pub task: TaskId,
     /// A timer, a message or a webhook.
+    #[schemars(with = "String")]
     pub kind: Kind,
     /// The declared name.
     pub name: String,
@@ -362,6 +370,7 @@ pub struct FailedTask {
     /// The last error, which may contain control characters.
     pub error: String,
     /// `None` if it failed at an earlier feature level.
+    #[schemars(with = "Option<u64>")]
     pub failed_at: Option<Timestamp>,
 }
 

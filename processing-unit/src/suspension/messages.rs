@@ -44,7 +44,7 @@ impl message::Command for Command {
 }
 
 /// The result of a [`Command`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Done {
     /// The command's entity.
     pub entity: Uuid,
@@ -84,7 +84,7 @@ impl message::Query for Query {
 }
 
 /// A partition's suspended work.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Listing {
     /// Skipped items before queued ones, and then the oldest first.
     pub items: Vec<Item>,
@@ -93,7 +93,7 @@ pub struct Listing {
 }
 
 /// The kinds of suspended work.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ItemKind {
     /// All deadlines of the entity.
@@ -105,7 +105,8 @@ pub enum ItemKind {
 }
 
 /// A piece of suspended work. It contains no personal data.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(inline)]
 pub struct Item {
     /// Identifies the item for [`Command::Discard`].
     pub id: Uuid,

@@ -23,9 +23,11 @@ use uuid::Uuid;
 /// The timeout of one archive request.
 const ARCHIVE_WAIT: Duration = Duration::from_secs(120);
 
-#[derive(Deserialize)]
-struct EndedQuery {
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct EndedQuery {
+    /// The kind of entity.
     kind: Kind,
+    /// Only those that ended at least this long ago.
     #[serde(default)]
     older_than_s: u64,
     #[serde(default)]
@@ -74,17 +76,18 @@ pub(super) async fn list(
 
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct Archive {
+    #[schemars(length(max = ARCHIVE_IDS_MAX))]
     ids: Vec<Uuid>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct UnarchivedEntity {
     id: Uuid,
     reason: String,
 }
 
-#[derive(Serialize)]
-struct Archived {
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Archived {
     archived: usize,
     staying: Vec<UnarchivedEntity>,
 }

@@ -22,16 +22,16 @@ use serde::Serialize;
 use serde_json::value::to_raw_value;
 use uuid::Uuid;
 
-#[derive(Serialize)]
-struct Bidder {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct Bidder {
     number: u64,
     bid_id: Uuid,
     bidder_id: Uuid,
 }
 
 /// A hold that has seats.
-#[derive(Serialize)]
-struct Holder {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct Holder {
     hold_id: Uuid,
     buyer_id: Uuid,
     /// Indexes into the layout, ascending.
@@ -106,8 +106,8 @@ pub(super) async fn holders(
     )
 }
 
-#[derive(Serialize)]
-struct ListedEvent {
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct ListedEvent {
     event_id: Uuid,
 }
 

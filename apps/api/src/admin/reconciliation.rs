@@ -17,7 +17,7 @@ use grid::Read;
 use serde::Deserialize;
 use uuid::Uuid;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 enum Action {
     Status,
@@ -25,9 +25,10 @@ enum Action {
     Book,
 }
 
-#[derive(Deserialize)]
-struct ActionRequest {
+#[derive(Deserialize, schemars::JsonSchema)]
+pub(super) struct ActionRequest {
     action: Action,
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
     record: Option<Box<ProviderRecord>>,
     #[serde(default)]
     resolution: Resolution,

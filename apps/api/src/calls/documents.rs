@@ -1,8 +1,9 @@
-//! Generates the API documents from the tables of calls and topics. They are checked in, and a test keeps them current.
+//! Generates the API documents from the tables of calls, topics and admin routes. They are checked in, and a test keeps them current.
 //!
 //! `UPDATE_DOCUMENTS=1 cargo test -p app-api --lib calls::documents` rewrites them. `apps/api/documents/` has the parts that are
-//! written by hand: pages, logins, admin routes, and the messages of a connection itself.
+//! written by hand: pages, logins, and the messages of a connection itself.
 
+mod admin;
 mod asyncapi;
 mod openapi;
 mod platform;
@@ -41,7 +42,11 @@ fn check(name: &str, generated: &str) {
 
 #[test]
 fn api_documents_match_the_call_table() {
-    let (described, selections) = (ApiSchemas::new(), source("platform.json"));
+    let (described, mut selections) = (ApiSchemas::new(), source("platform.json"));
+    let paths = selections["openapi.json"]["keep"]["/paths"].as_array_mut();
+    paths
+        .expect("a list")
+        .extend(admin::platform_paths().into_iter().map(Value::from));
     let check_both = |name: &str, amend: fn(&ApiSchemas, &mut Value)| {
         let mut document = source(name);
         amend(&described, &mut document);

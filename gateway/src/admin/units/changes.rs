@@ -19,8 +19,8 @@ use processing_unit::units::{
     self, Action, ChangeRequest, Command, Interface, Kind, Reply, VersionInfo,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
+use super::repairs::ResolvedTasks;
 use super::{definition_of, description, has_large_units, require_deployed, statuses};
 use crate::acts::Author;
 use crate::admin::dry_run::mark_dry_run;
@@ -63,7 +63,7 @@ pub(super) fn check_operator(
     }
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, schemars::JsonSchema)]
 pub(super) struct ChangeResponse {
     pub(super) unit: String,
     /// The change is complete once the unit's description has this epoch and no pending change.
@@ -72,6 +72,30 @@ pub(super) struct ChangeResponse {
     pub(super) changed: bool,
     /// The breaking changes that `force` or `allow` has waived.
     pub(super) forced: Vec<String>,
+}
+
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct Deployed {
+    #[serde(flatten)]
+    change: ChangeResponse,
+    #[serde(flatten)]
+    plan: Option<Plan>,
+}
+
+#[derive(Serialize, schemars::JsonSchema)]
+struct Plan {
+    /// In a dry run: the breaking changes that are not waived.
+    #[schemars(extend("nullable" = true))]
+    refusal: Option<String>,
+    /// In a dry run: their number.
+    partitions: usize,
+}
+
+#[derive(Serialize, schemars::JsonSchema)]
+#[serde(untagged)]
+pub(super) enum ActionResponse {
+    Started(ChangeResponse),
+    Resolved(ResolvedTasks),
 }
 
 /// Rejects a deployment or rollback that has breaking changes, unless all are waived. Returns the waived ones.
@@ -342,7 +366,7 @@ pub(crate) async fn deploy(
             return Err(refused("another change of the unit is under way: wait for it").into());
         }
         let waivers = (options.force, options.allow.as_slice());
-        return Box::pin(plan(&shared, &started, active.as_ref(), manifest, waivers)).await;
+        return Box::pin(plan(&shared, started, active.as_ref(), manifest, waivers)).await;
     }
     match (pending, &active) {
         (Some(pending), _) if pending.digest.as_ref() == Some(&release.digest) => {
@@ -385,7 +409,7 @@ pub(crate) async fn deploy(
 /// Answers a dry run. Breaking changes do not end it, since the operator wants to learn which values they affect.
 async fn plan(
     shared: &Shared,
-    change: &ChangeResponse,
+    mut change: ChangeResponse,
     active: Option<&VersionInfo>,
     manifest: Manifest,
     (force, allow): (bool, &[Class]),
@@ -397,16 +421,15 @@ async fn plan(
     }
     let (forced, refusal) = match check_breaks(breaks, force, allow) {
         Ok(forced) => (forced, None),
-        Err(failure) => (Vec::new(), Some(failure.message)),
+        Err(failure) => (Vec::new(), Some(failure.message.into_owned())),
     };
-    let response = ok(&json!({
-        "unit": change.unit,
-        "epoch": change.epoch,
-        "changed": false,
-        "forced": forced,
-        "refusal": refusal,
-        "partitions": shared.units.home_keys.len(),
-    }))?;
+    (change.changed, change.forced) = (false, forced);
+    let partitions = shared.units.home_keys.len();
+    let plan = Some(Plan {
+        refusal,
+        partitions,
+    });
+    let response = ok(&Deployed { change, plan })?;
     Ok(mark_dry_run(response, true))
 }
 
@@ -429,7 +452,7 @@ pub struct Options {
     epoch: Option<u64>,
     #[serde(default)]
     force: bool,
-    /// The classes of breaking changes that a rollback may have.
+    /// The classes of breaking changes that a rollback may have: `data`, `tasks`, `api` or `access`.
     #[serde(default)]
     allow: Vec<String>,
 }
@@ -458,7 +481,7 @@ pub(crate) async fn change(
             let act = (action == "discard").then_some("discard_failed_tasks");
             let work = Box::pin(resolve_failed(&shared, &operator, &unit, act.is_some()));
             let found = author.record(&shared.grid, act, &unit, work).await?;
-            return ok(&json!({"unit": unit, "found": found}));
+            return ok(&ActionResponse::Resolved(ResolvedTasks { unit, found }));
         }
         _ => {
             return Err(
@@ -493,12 +516,12 @@ pub(crate) async fn change(
     };
     let work = Box::pin(start(&shared, &operator, (&unit, expected), action));
     let epoch = author.record(&shared.grid, act, &unit, work).await?;
-    ok(&ChangeResponse {
+    ok(&ActionResponse::Started(ChangeResponse {
         unit,
         epoch,
         changed: true,
         forced,
-    })
+    }))
 }
 
 /// Retries or discards all of a unit's failed tasks. `home_keys` has one routing key per partition.

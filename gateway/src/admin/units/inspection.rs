@@ -19,6 +19,8 @@ use processing_unit::units::{
 use processing_unit::{LEVEL_FAULT_ISOLATION, LEVEL_UNIT_CHANGES};
 use uuid::Uuid;
 
+use serde::Serialize;
+
 use super::{has_large_units, query_all, require_deployed};
 use crate::connection::http::{HttpResult, ok};
 use crate::failure::Failure;
@@ -124,6 +126,12 @@ pub(super) async fn entities(
     ok(&page(found, unreachable, |last| last.key.to_string()))
 }
 
+#[derive(Serialize, schemars::JsonSchema)]
+pub(super) struct CopiedPage {
+    data: String,
+    next: Option<String>,
+}
+
 /// A page of one partition's data, for a dry run.
 pub(super) async fn copy(shared: SharedState, Path(unit): Path<String>, uri: Uri) -> HttpResult {
     if shared.grid.client.feature_level() < LEVEL_UNIT_CHANGES {
@@ -148,10 +156,10 @@ pub(super) async fn copy(shared: SharedState, Path(unit): Path<String>, uri: Uri
     let page = page.map_err(Failure::not_found)?;
     let next = page.next.as_ref().map(codec::encode).transpose();
     let next = next.map_err(|_| Failure::unexpected("a cursor could not be encoded"))?;
-    ok(&serde_json::json!({
-        "data": URL_SAFE_NO_PAD.encode(page.data),
-        "next": next.map(|cursor| URL_SAFE_NO_PAD.encode(cursor)),
-    }))
+    ok(&CopiedPage {
+        data: URL_SAFE_NO_PAD.encode(page.data),
+        next: next.map(|cursor| URL_SAFE_NO_PAD.encode(cursor)),
+    })
 }
 
 /// The first page of an entity.

@@ -4,7 +4,7 @@ use axum::extract::Path;
 use processing_unit::LEVEL_UNIT_CHANGES;
 use processing_unit::units::{Action, Limits};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::changes::{ChangeResponse, check_operator, refused, start};
@@ -19,17 +19,33 @@ use crate::units::with_space_quotas;
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LimitsRequest {
+    /// The logical size of one entity.
     entity_bytes: Option<u64>,
+    /// The logical size of all entities in one partition.
     unit_bytes: Option<u64>,
+    /// Fuel per ms for calls in one partition.
     call_share: Option<u64>,
+    /// Fuel per ms for background work in one partition.
     background_share: Option<u64>,
+    /// One account's commands in an hour. 0 means no limit.
     quota_commands: Option<u64>,
+    /// Likewise for their bytes beyond the first 2 KiB of each.
     quota_bytes: Option<u64>,
     /// Returns the limits that are left out to their defaults.
     #[serde(default)]
     reset: bool,
     /// The epoch that the operator has seen.
     epoch: Option<u64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct ShownLimits {
+    unit: String,
+    #[schemars(with = "std::collections::BTreeMap<String, u64>")]
+    limits: Value,
+    #[schemars(with = "std::collections::BTreeMap<String, u64>")]
+    defaults: Value,
+    pending: bool,
 }
 
 /// The limits as JSON, with defaults filled in. The default quotas come from this gateway's settings.
@@ -58,12 +74,12 @@ pub(super) async fn show(shared: SharedState, Path(unit): Path<String>) -> HttpR
         current_and_default = current_and_default.map(Limits::with_large_unit_default);
     }
     let [limits, defaults] = current_and_default.map(|limits| effective(&shared, &limits));
-    ok(&json!({
-        "unit": unit,
-        "limits": limits,
-        "defaults": defaults,
-        "pending": current.pending.is_some(),
-    }))
+    ok(&ShownLimits {
+        unit,
+        limits,
+        defaults,
+        pending: current.pending.is_some(),
+    })
 }
 
 pub(super) async fn set(

@@ -124,13 +124,14 @@ async fn statuses(shared: &Shared) -> (BTreeMap<String, UnitSummary>, Vec<u32>) 
     (units, unreachable)
 }
 
-pub(super) async fn list(shared: SharedState) -> HttpResult {
-    #[derive(Serialize)]
-    struct List {
-        units: Vec<UnitSummary>,
-        unreachable: Vec<u32>,
-    }
+#[derive(Serialize, schemars::JsonSchema)]
+struct UnitList {
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
+    units: Vec<UnitSummary>,
+    unreachable: Vec<u32>,
+}
 
+pub(super) async fn list(shared: SharedState) -> HttpResult {
     let (mut units, unreachable) = statuses(&shared).await;
     units.retain(|_, listed| !listed.status.is_space);
     if !unreachable.contains(&0) {
@@ -140,7 +141,7 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
                 .and_then(|found| found.pending);
         }
     }
-    ok(&List {
+    ok(&UnitList {
         units: units.into_values().collect(),
         unreachable,
     })
@@ -168,14 +169,15 @@ pub(super) async fn describe(
     ok(&found)
 }
 
-pub(super) async fn logs(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
-    #[derive(Serialize)]
-    struct Logs {
-        /// Each with its partition's number, oldest first.
-        lines: Vec<(u32, LogLine)>,
-        unreachable: Vec<u32>,
-    }
+#[derive(Serialize, schemars::JsonSchema)]
+struct Logs {
+    /// Each with its partition's number, oldest first.
+    #[schemars(with = "Vec<(u32, serde_json::Map<String, serde_json::Value>)>")]
+    lines: Vec<(u32, LogLine)>,
+    unreachable: Vec<u32>,
+}
 
+pub(super) async fn logs(shared: SharedState, Path(unit): Path<String>) -> HttpResult {
     units::check_name(&unit).map_err(Failure::bad_request)?;
     let (answers, unreachable) = query_all(&shared, |home| Query::Logs {
         home,

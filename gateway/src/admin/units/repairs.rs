@@ -18,7 +18,7 @@ use processing_unit::units::{
     Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
 };
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::changes::{check_operator, execute, refused};
@@ -41,6 +41,7 @@ pub struct EditRequest {
     value: Option<String>,
     /// The value that the operator has read.
     expected: Option<String>,
+    /// Skips the check against the unit's schema.
     #[serde(default)]
     force: bool,
 }
@@ -51,6 +52,7 @@ pub struct ResolveRequest {
     tasks: Vec<TaskName>,
     /// The corrected input of a single task.
     input: Option<String>,
+    /// Skips the check against the unit's schema.
     #[serde(default)]
     force: bool,
 }
@@ -61,6 +63,19 @@ struct TaskName {
     entity: String,
     #[schemars(with = "String")]
     task: TaskId,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Edited {
+    unit: String,
+    entity: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct ResolvedTasks {
+    pub(super) unit: String,
+    /// The number of tasks.
+    pub(super) found: u64,
 }
 
 pub(super) fn parse(label: &str, text: &str, bytes_max: usize) -> Result<Json, Failure> {
@@ -198,7 +213,7 @@ pub(super) async fn edit(
     author
         .record(&shared.grid, Some(&act), &target, work)
         .await?;
-    ok(&json!({"unit": unit, "entity": entity}))
+    ok(&Edited { unit, entity })
 }
 
 fn input_schema(handler: &ItemManifest) -> Value {
@@ -315,5 +330,5 @@ pub(super) async fn resolve(
     let work = Box::pin(async move { counts.await.into_iter().sum::<Result<u64, Failure>>() });
     let act = (action == "discard").then_some("discard_failed_tasks");
     let found = author.record(&shared.grid, act, &unit, work).await?;
-    ok(&json!({"unit": unit, "found": found}))
+    ok(&ResolvedTasks { unit, found })
 }

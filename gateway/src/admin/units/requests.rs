@@ -10,8 +10,8 @@ use processing_unit::units::limits::{TASK_BYTES_MAX, TEXT_BYTES_MAX};
 use processing_unit::units::requests::{FinalAnswer, Response};
 use processing_unit::units::{Address, Answer, Command, Json, Kind, Query, check_name};
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use uuid::Uuid;
 
 use super::changes::{check_operator, refused};
@@ -37,7 +37,15 @@ pub struct AnswerRequest {
     rejected: Option<String>,
     #[serde(default)]
     not_done: bool,
+    /// Explains `rejected` or `not_done`.
     message: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct Answered {
+    request: Uuid,
+    /// The answer waits for the last attempt to end.
+    pending: bool,
 }
 
 impl AnswerRequest {
@@ -179,11 +187,16 @@ pub(super) async fn answer(
     let closed = author
         .record(&shared.grid, Some("answer_request"), &target, work)
         .await?;
-    ok(&json!({"request": id, "pending": closed == 0}))
+    ok(&Answered {
+        request: id,
+        pending: closed == 0,
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

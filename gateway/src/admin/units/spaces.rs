@@ -10,15 +10,15 @@ use axum::extract::Path;
 use axum::http::Uri;
 use processing_unit::units::compatibility::{Class, deployment_breaks};
 use processing_unit::units::spaces::Definition;
-use processing_unit::units::{Action, Description};
+use processing_unit::units::{Action, Description, Progress, UnitStatus};
 use processing_unit::{LEVEL_LEASES, LEVEL_SPACES};
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 
 use super::changes::{check_breaks, find_breaks, parse_break_class, refused, run_blocking, start};
 use super::{UnitSummary, definition_of, description, statuses};
 use crate::acts::Author;
+use crate::admin::description::DefinitionSchema;
 use crate::calls::RawRequest;
 use crate::connection::http::{AuthenticatedCaller, Body, HttpResult, ok};
 use crate::failure::Failure;
@@ -37,23 +37,56 @@ fn space_not_found(name: &str) -> Failure {
     no_space(name, "see `grid space list`")
 }
 
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SpaceSummary {
+    space: String,
+    epoch: u64,
+    #[schemars(with = "Option<DefinitionSchema>")]
+    definition: Option<Definition>,
+    /// Whether the schema has the formats of feature level 33, such as times without an offset.
+    revised_formats: bool,
+    /// Whether the grid's feature level lets a write delay a job.
+    supports_delays: bool,
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    pending: Option<Progress>,
+    entries: u64,
+    bytes: u64,
+    fullest_partition_bytes: u64,
+    /// Whether only admins have access, because the space names no roles in mode `token`.
+    closed: bool,
+    #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
+    status: UnitStatus,
+    /// Only in the response for one space.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unreachable: Option<Vec<u32>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SpaceList {
+    spaces: Vec<SpaceSummary>,
+    unreachable: Vec<u32>,
+}
+
 /// `found` is `None` while the coordinator's partition is down.
-fn summary(shared: &Shared, listed: &UnitSummary, found: Option<&Description>) -> Value {
+fn summary(shared: &Shared, listed: &UnitSummary, found: Option<&Description>) -> SpaceSummary {
     let definition = found.and_then(definition_of);
     let lacks_roles = definition.as_ref().is_some_and(|one| one.roles.is_empty());
-    json!({
-        "space": listed.status.unit,
-        "epoch": found.map_or(0, |found| found.epoch),
-        "definition": definition,
-        "revised_formats": definition.as_ref().is_some_and(|one| one.has_revised_formats),
-        "supports_delays": shared.grid.client.feature_level() >= LEVEL_LEASES,
-        "pending": found.and_then(|found| found.pending.as_ref()),
-        "entries": listed.status.entities,
-        "bytes": listed.status.bytes,
-        "fullest_partition_bytes": listed.fullest_partition_bytes,
-        "closed": lacks_roles && !shared.identity.is_trusted(),
-        "status": listed.status,
-    })
+    SpaceSummary {
+        space: listed.status.unit.clone(),
+        epoch: found.map_or(0, |found| found.epoch),
+        revised_formats: definition
+            .as_ref()
+            .is_some_and(|one| one.has_revised_formats),
+        definition,
+        supports_delays: shared.grid.client.feature_level() >= LEVEL_LEASES,
+        pending: found.and_then(|found| found.pending.clone()),
+        entries: listed.status.entities,
+        bytes: listed.status.bytes,
+        fullest_partition_bytes: listed.fullest_partition_bytes,
+        closed: lacks_roles && !shared.identity.is_trusted(),
+        status: listed.status.clone(),
+        unreachable: None,
+    }
 }
 
 pub(super) async fn list(shared: SharedState) -> HttpResult {
@@ -67,7 +100,10 @@ pub(super) async fn list(shared: SharedState) -> HttpResult {
         };
         spaces.push(summary(&shared, listed, found.as_ref()));
     }
-    ok(&json!({"spaces": spaces, "unreachable": unreachable}))
+    ok(&SpaceList {
+        spaces,
+        unreachable,
+    })
 }
 
 pub(super) async fn describe(shared: SharedState, Path(name): Path<String>) -> HttpResult {
@@ -81,7 +117,7 @@ pub(super) async fn describe(shared: SharedState, Path(name): Path<String>) -> H
         _ => return Err(space_not_found(&name).into()),
     };
     let mut summary = summary(&shared, listed, Some(&found));
-    summary["unreachable"] = unreachable.into();
+    summary.unreachable = Some(unreachable);
     ok(&summary)
 }
 
@@ -89,7 +125,7 @@ pub(super) async fn describe(shared: SharedState, Path(name): Path<String>) -> H
 #[serde(deny_unknown_fields)]
 pub struct SpaceChange {
     /// It replaces the whole definition.
-    #[schemars(with = "Option<Value>")]
+    #[schemars(with = "Option<DefinitionSchema>")]
     definition: Option<Definition>,
     /// The epoch that the operator has seen.
     epoch: Option<u64>,
@@ -98,6 +134,14 @@ pub struct SpaceChange {
     /// The classes of breaking changes to accept.
     #[serde(default)]
     allow: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SpaceChanged {
+    space: String,
+    epoch: u64,
+    changed: bool,
+    forced: Vec<String>,
 }
 
 /// The work that a request leaves to do.
@@ -167,7 +211,12 @@ pub(super) async fn change(
     };
     // A slow change goes on by itself, and shows as `pending`.
     let _ = tokio::time::timeout(COMPLETION_TIMEOUT, await_completion(&shared, &name, epoch)).await;
-    ok(&json!({"space": name, "epoch": epoch, "changed": changed, "forced": forced}))
+    ok(&SpaceChanged {
+        space: name,
+        epoch,
+        changed,
+        forced,
+    })
 }
 
 async fn await_completion(shared: &Shared, name: &str, epoch: u64) {
@@ -280,18 +329,18 @@ pub(super) async fn query(
     ok(&query.page(&shared, &access, coverage).await?)
 }
 
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct EntryKey {
+    key: String,
+}
+
 pub(super) async fn entry(
     shared: SharedState,
     Path(name): Path<String>,
     operator: AuthenticatedCaller,
     uri: Uri,
 ) -> HttpResult {
-    #[derive(Deserialize, JsonSchema)]
-    #[serde(deny_unknown_fields)]
-    struct EntryKey {
-        key: String,
-    }
-
     let EntryKey { key } = RawRequest::Query(&uri).read_with_hints()?;
     let access = Access::for_operator(&shared, operator.caller.user, &name).await?;
     ok(&read_entry(&shared, &access, &key, None)

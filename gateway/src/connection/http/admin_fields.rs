@@ -1,6 +1,6 @@
 //! Middleware that rejects [misplaced fields](crate::protocol::misplaced) on admin routes.
 //!
-//! These routes are not in the call table, so their fields come from `openapi.json`. A test keeps that document complete.
+//! These routes are not in the call table, so their fields come from `openapi.json`, which is generated from their table.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

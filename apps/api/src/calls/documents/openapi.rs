@@ -6,46 +6,13 @@ use serde_json::{Value, json};
 use super::schemas::{ApiSchemas, MARK, never_null};
 use crate::calls::CALLS;
 
-/// Routes that are described by hand and have a standard path too: the method, the released path, the standard path, and the
+/// A route that is described by hand and has a standard path too: the method, the released path, the standard path, and the
 /// operation ID at the standard path.
-const ROUTE_ALIASES: [[&str; 4]; 7] = [
-    ["get", "/admin/v1/errands", "/admin/v1/outbox", "outboxJobs"],
-    [
-        "post",
-        "/admin/v1/errands/{partition}/{number}/{step}",
-        "/admin/v1/outbox/{partition}/{number}/{step}",
-        "changeOutboxJob",
-    ],
-    [
-        "get",
-        "/admin/v1/letters",
-        "/admin/v1/messages",
-        "blockedMessages",
-    ],
-    [
-        "get",
-        "/admin/v1/letters/unread",
-        "/admin/v1/messages/unread",
-        "unreadMessages",
-    ],
-    [
-        "post",
-        "/admin/v1/letters/{partition}/{with}/settle",
-        "/admin/v1/messages/{partition}/{with}/settle",
-        "settleMessages",
-    ],
-    [
-        "post",
-        "/admin/v1/rules/follow-newest",
-        "/admin/v1/feature-level/raise",
-        "raiseFeatureLevel",
-    ],
-    [
-        "post",
-        "/v1/payment-news/{provider}",
-        "/v1/payment-webhooks/{provider}",
-        "paymentWebhook",
-    ],
+const WEBHOOK_ALIAS: [&str; 4] = [
+    "post",
+    "/v1/payment-news/{provider}",
+    "/v1/payment-webhooks/{provider}",
+    "paymentWebhook",
 ];
 
 pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
@@ -71,13 +38,12 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
             add_alias(document, [&method, call.path, call.standard_path(), &id]);
         }
     }
-    for alias in ROUTE_ALIASES {
-        add_alias(document, alias);
-    }
+    add_alias(document, WEBHOOK_ALIAS);
+    super::admin::amend(described, document);
 }
 
 /// Describes the operation of a released path at its standard path too.
-fn add_alias(document: &mut Value, [method, released, standard, id]: [&str; 4]) {
+pub(super) fn add_alias(document: &mut Value, [method, released, standard, id]: [&str; 4]) {
     let mut operation = document["paths"][released][method].clone();
     assert!(operation.is_object(), "{released} is not described");
     operation[MARK] = true.into();
@@ -91,7 +57,7 @@ fn operation(call: &Call, (sent, answer): &(Option<Value>, Value)) -> Value {
     let content = |schema| json!({"application/json": {"schema": schema}});
     let parameter = |name| json!({"$ref": format!("#/components/parameters/{name}")});
     let mut done = json!({"description": "Success.", "content": content(answer)});
-    let mut parameters = in_path(call);
+    let mut parameters = in_path(call.path);
     let mut operation = json!({
         MARK: true,
         "operationId": camel(call.name),
@@ -127,8 +93,8 @@ fn operation(call: &Call, (sent, answer): &(Option<Value>, Value)) -> Value {
     operation
 }
 
-fn in_path(call: &Call) -> Vec<Value> {
-    let parts = call.path.split('/');
+pub(super) fn in_path(path: &str) -> Vec<Value> {
+    let parts = path.split('/');
     let names = parts.filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
     let parameter =
         |name| json!({"name": name, "in": "path", "required": true, "schema": {"type": "string"}});
@@ -136,7 +102,7 @@ fn in_path(call: &Call) -> Vec<Value> {
 }
 
 /// The fields of a query, as URL parameters.
-fn in_query(schema: &Value) -> Vec<Value> {
+pub(super) fn in_query(schema: &Value) -> Vec<Value> {
     let required = schema["required"].as_array().cloned().unwrap_or_default();
     let fields = schema["properties"].as_object().into_iter().flatten();
     let fields = fields.map(|(name, field)| {

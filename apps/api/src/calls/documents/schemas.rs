@@ -60,6 +60,8 @@ pub(super) struct ApiSchemas {
     pub(super) events: Vec<Event>,
     pub(super) snapshots: Vec<(Topic, Value)>,
     pub(super) schemas: Map<String, Value>,
+    /// For requests, and for responses. They know the names of those schemas.
+    pub(super) generators: [SchemaGenerator; 2],
 }
 
 /// The fields of an event that is sent singly, in the feed's order.
@@ -113,6 +115,7 @@ impl ApiSchemas {
                 has: EACH,
             }));
         }
+        let generators = [reading.clone(), writing.clone()];
         let outputs = writing.take_definitions(true).into_iter();
         let mut schemas: Map<_, _> = outputs
             .map(|(name, of)| (name, without_nulls(of)))
@@ -137,6 +140,7 @@ impl ApiSchemas {
             events,
             snapshots,
             schemas,
+            generators,
         }
     }
 
@@ -246,7 +250,7 @@ fn of_auctions_and_events(output_schema: &mut impl FnMut(SchemaFn) -> Value) -> 
 }
 
 /// An optional field of a response is omitted and never null, unless it is marked `nullable`.
-fn without_nulls(mut schema: Value) -> Value {
+pub(super) fn without_nulls(mut schema: Value) -> Value {
     let required = schema["required"].as_array().cloned().unwrap_or_default();
     let fields = schema.get_mut("properties").and_then(Value::as_object_mut);
     for (name, field) in fields.into_iter().flatten() {
@@ -297,7 +301,7 @@ pub(super) fn named_in(value: &Value, names: &mut BTreeSet<String>) {
 }
 
 /// Writes a choice of constants as an `enum`, which all client generators understand.
-fn name_choices(schema: &mut Value) {
+pub(super) fn name_choices(schema: &mut Value) {
     let Some(fields) = schema.as_object_mut() else {
         return;
     };

@@ -9,11 +9,11 @@ use serde_json::Value;
 
 use super::document::Document;
 
-/// The paths in a file's calls of `.route(`, and in its rows of the admin table.
+/// The paths in a file's calls of `.route(`.
 fn routes_in(source: &str) -> Vec<String> {
-    let names = ".route( .read( .export( .change( .heartbeat( .admin_only(".split(' ');
-    let calls = names.flat_map(|name| source.split(name).skip(1));
-    calls
+    source
+        .split(".route(")
+        .skip(1)
         .filter_map(|rest| rest.trim_start().strip_prefix('"')?.split('"').next())
         // Other text that looks like a call, such as a test's.
         .filter(|address| address.starts_with('/'))
@@ -40,13 +40,16 @@ fn routes_under(folder: &Path, found: &mut BTreeSet<String>) {
             continue;
         }
         let source = std::fs::read_to_string(&path).expect("a source file");
-        let prefix = match path.components().any(|part| part.as_os_str() == "admin") {
-            true => "/admin/v1",
-            false => "",
-        };
-        let routes = routes_in(&source);
-        found.extend(routes.iter().map(|route| format!("{prefix}{route}")));
+        found.extend(routes_in(&source));
     }
+}
+
+/// The descriptions of admin routes are generated from their table.
+fn without_admin_routes<'a>(paths: impl Iterator<Item = &'a String>) -> BTreeSet<String> {
+    paths
+        .filter(|path| !path.starts_with("/admin/v1/"))
+        .cloned()
+        .collect()
 }
 
 const GATEWAY: &str = "../../gateway/src";
@@ -70,13 +73,9 @@ fn the_platforms_document_describes_exactly_its_routes() {
     let document: Value =
         serde_json::from_str(crate::harness::files_in("../../web").text("openapi.json"))
             .expect("JSON");
-    let described = document["paths"]
-        .as_object()
-        .expect("paths")
-        .keys()
-        .cloned();
+    let described = document["paths"].as_object().expect("paths").keys();
     assert_eq!(
-        BTreeSet::from_iter(described),
+        without_admin_routes(described),
         routes_of(&[GATEWAY], &gateway::PLATFORM_CALLS)
     );
 }
@@ -91,9 +90,8 @@ fn every_route_is_described_and_every_description_has_a_route() {
             .map(|format| format!("/v1/me/tickets/{{ticket_id}}/{format}")),
     );
     assert!(routes.contains("/v1/events/{id}/holds"), "{routes:?}");
-    assert!(routes.contains("/admin/v1/members"), "{routes:?}");
     let document = Document::read(crate::harness::web_files().text("openapi.json"));
-    let described: BTreeSet<String> = document.map("/paths").keys().cloned().collect();
+    let described = without_admin_routes(document.map("/paths").keys());
     let undescribed: Vec<_> = routes.difference(&described).collect();
     let gone: Vec<_> = described.difference(&routes).collect();
     assert!(

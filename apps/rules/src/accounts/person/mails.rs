@@ -96,7 +96,7 @@ pub enum MailOutcome {
 }
 
 /// The notifications of a partition that wait for room in its outbox.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BacklogStatus {
     /// The number of emails and pushes.
     pub waiting: u64,
@@ -108,7 +108,7 @@ pub struct BacklogStatus {
 }
 
 /// The notifications that were dropped because the backlog was full.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DroppedNotifications {
     /// The number of emails and pushes.
     pub count: u64,

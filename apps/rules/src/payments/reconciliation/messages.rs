@@ -146,11 +146,18 @@ impl ItemState {
     }
 }
 
+fn any_object(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"type": "object"})
+}
+
 /// A record, and the result of comparing it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(inline)]
 pub struct Item {
     pub id: Uuid,
+    #[schemars(schema_with = "any_object")]
     pub record: ProviderRecord,
+    #[schemars(with = "String")]
     pub state: ItemState,
     /// The minor units that were deducted from later refunds or payouts, by their IDs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -176,7 +183,9 @@ pub struct Progress {
 }
 
 /// The treatment of a new or open record.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum Resolution {
     /// Book it if that is certain.
