@@ -172,7 +172,7 @@ struct UnitRecordRefill {
     rows_done: u64,
 }
 
-fn units_of(state: &dyn Partition) -> &units::UnitsSpace {
+fn units_of(state: &dyn Partition) -> &units::UnitsDomain {
     NoApps.units(state).expect("a state of the platform")
 }
 

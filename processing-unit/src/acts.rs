@@ -59,9 +59,9 @@ impl message::ChangeEvent for ActRecord {
 pub struct Recorded {}
 
 #[derive(Debug, Default)]
-pub struct ActSpace;
+pub struct ActDomain;
 
-impl ActSpace {
+impl ActDomain {
     pub fn apply<C: From<ActRecord>>(
         &self,
         context: &mut ApplyContext<C>,
@@ -73,7 +73,7 @@ impl ActSpace {
     }
 }
 
-impl Domain for ActSpace {
+impl Domain for ActDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(SlotMap::<Entities<Uuid, u64>>::default())
     }

@@ -13,7 +13,7 @@ use crate::domain::message::{ChangeEvent, JobKind, Task as _};
 use crate::envelope::Change;
 use crate::messages::{DomainChange, Task, decode_task};
 use crate::platform::Platform;
-use crate::units::{self, UnitsSpace};
+use crate::units::{self, UnitsDomain};
 
 /// A space that contains the platform's domains, and encodes their messages as [`Platform`] does.
 pub trait UnitKind: Debug + Send + Sync {
@@ -23,7 +23,7 @@ pub trait UnitKind: Debug + Send + Sync {
     fn change<'a>(&self, batch: &'a dyn Batch, index: usize) -> &'a dyn AnyChange;
 
     /// `None` if the state belongs to another space.
-    fn units<'a>(&self, state: &'a dyn Partition) -> Option<&'a UnitsSpace>;
+    fn units<'a>(&self, state: &'a dyn Partition) -> Option<&'a UnitsDomain>;
 
     /// The kind of the outbox job with this body.
     fn job_kind(&self, body: &[u8]) -> JobKind;
@@ -79,7 +79,7 @@ impl UnitKind for NoApps {
         change_at::<Change>(batch, index)
     }
 
-    fn units<'a>(&self, state: &'a dyn Partition) -> Option<&'a UnitsSpace> {
+    fn units<'a>(&self, state: &'a dyn Partition) -> Option<&'a UnitsDomain> {
         let state: &PartitionState<Platform> = (state as &dyn Any).downcast_ref()?;
         Some(&state.space().units)
     }

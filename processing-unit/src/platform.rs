@@ -9,7 +9,7 @@ use grid_core::{
 };
 use uuid::Uuid;
 
-use crate::acts::ActSpace;
+use crate::acts::ActDomain;
 use crate::budget;
 use crate::common::named::{Named, to_bytes, variant_path};
 use crate::domain::Domain;
@@ -21,8 +21,8 @@ use crate::envelope::{Answer, Change, Command, Query, Reply};
 use crate::feature_level::{LEVEL_BUDGETS, LEVEL_FAULT_ISOLATION, LEVEL_NEWEST};
 use crate::jobs::decode_result;
 use crate::messages::{self, DomainChange, DomainQuery, Done, Issued, Notice, Rejection, Task};
-use crate::suspension::{self, SuspensionSpace, WorkDetails};
-use crate::units::UnitsSpace;
+use crate::suspension::{self, SuspensionDomain, WorkDetails};
+use crate::units::UnitsDomain;
 
 /// The first field of a slot's encoding. The applications count their versions from 1, so neither space reads the other's slots.
 const SLOT_FORMAT: u16 = 101;
@@ -32,8 +32,8 @@ type Context<'a, 'b> = &'a mut ApplyContext<'b, Change>;
 /// The state of one partition. A client of this space can also send its commands and queries to a grid with applications.
 #[derive(Debug, Default)]
 pub struct Platform {
-    pub suspensions: SuspensionSpace,
-    pub units: UnitsSpace,
+    pub suspensions: SuspensionDomain,
+    pub units: UnitsDomain,
     unread: Unread,
 }
 
@@ -46,7 +46,7 @@ impl Platform {
                 Ok(Done::Suspension(done))
             }
             messages::Command::Acts(record) => {
-                let Ok(done) = ActSpace.apply(context, issued.by, record);
+                let Ok(done) = ActDomain.apply(context, issued.by, record);
                 Ok(Done::Acts(done))
             }
             messages::Command::Units(command) => {
@@ -59,7 +59,7 @@ impl Platform {
 impl DomainSet<Change> for Platform {
     type Notice = Notice;
 
-    fn suspensions(&mut self) -> &mut SuspensionSpace<impl WorkDetails> {
+    fn suspensions(&mut self) -> &mut SuspensionDomain<impl WorkDetails> {
         &mut self.suspensions
     }
 

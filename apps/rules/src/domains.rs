@@ -9,43 +9,43 @@ mod suspended_payments;
 
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{PartitionMessage, Slot, Timestamp};
-use processing_unit::acts::ActSpace;
+use processing_unit::acts::ActDomain;
 use processing_unit::jobs::decode_result;
 use serde_bytes::ByteBuf;
 
-use crate::accounts::erasure::{ErasureSpace, Obligation};
-use crate::accounts::follow::FollowSpace;
-use crate::accounts::gift::GiftSpace;
-use crate::accounts::handle::HandleSpace;
-use crate::accounts::mailbox::MailboxSpace;
-use crate::accounts::person::PersonSpace;
-use crate::accounts::similar::SimilarSpace;
-use crate::archive::ended::{ArchiveSpace, Waiting};
-use crate::auctions::auction::AuctionSpace;
-use crate::auctions::reputation::ReputationSpace;
-use crate::auctions::saleroom::SaleroomSpace;
-use crate::budget::{BudgetSpace, Reserves};
-use crate::desk::DeskSpace;
+use crate::accounts::erasure::{ErasureDomain, Obligation};
+use crate::accounts::follow::FollowDomain;
+use crate::accounts::gift::GiftDomain;
+use crate::accounts::handle::HandleDomain;
+use crate::accounts::mailbox::MailboxDomain;
+use crate::accounts::person::PersonDomain;
+use crate::accounts::similar::SimilarDomain;
+use crate::archive::ended::{ArchiveDomain, Waiting};
+use crate::auctions::auction::AuctionDomain;
+use crate::auctions::reputation::ReputationDomain;
+use crate::auctions::saleroom::SaleroomDomain;
+use crate::budget::{BudgetDomain, Reserves};
+use crate::desk::DeskDomain;
 use crate::domain::Domain;
 use crate::domain::records::{RECORD_PAGE_BYTES_MAX, RecordPage};
 use crate::domain::set::DomainSet;
 use crate::domain::unread_messages::{self, Unread};
 use crate::feature_level::LEVEL_ACCESS_CONTROL;
-use crate::host::HostSpace;
+use crate::host::HostDomain;
 use crate::ids::UserId;
 use crate::messages::{Change, Context};
-use crate::payments::rates::RatesSpace;
-use crate::payments::reconciliation::ReconciliationSpace;
-use crate::payments::wallet::{self, WalletSpace};
-use crate::suspension::{SuspensionSpace, Work, WorkDetails};
+use crate::payments::rates::RatesDomain;
+use crate::payments::reconciliation::ReconciliationDomain;
+use crate::payments::wallet::{self, WalletDomain};
+use crate::suspension::{SuspensionDomain, Work, WorkDetails};
 use crate::table::domains;
 use crate::ticketing::box_office;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
-use crate::ticketing::origin::OriginSpace;
-use crate::ticketing::passes::PassSpace;
-use crate::ticketing::show::ShowSpace;
-use crate::units::UnitsSpace;
+use crate::ticketing::order::OrderDomain;
+use crate::ticketing::origin::OriginDomain;
+use crate::ticketing::passes::PassDomain;
+use crate::ticketing::show::ShowDomain;
+use crate::units::UnitsDomain;
 use obligations::{Inquiry, Obligations as _};
 use suspended_payments::PaymentDetails;
 use uuid::Uuid;
@@ -79,7 +79,7 @@ macro_rules! states {
         #[derive(Debug, Default)]
         #[expect(missing_docs, reason = "one field a domain")]
         pub struct Domains {
-            pub(crate) auctions: AuctionSpace,
+            pub(crate) auctions: AuctionDomain,
             pub(crate) sales: OnSales,
             $(pub $field: $Space,)*
             unread: Unread,
@@ -206,7 +206,7 @@ macro_rules! states {
         impl DomainSet<Change> for Domains {
             type Notice = Notice;
 
-            fn suspensions(&mut self) -> &mut SuspensionSpace<impl WorkDetails> {
+            fn suspensions(&mut self) -> &mut SuspensionDomain<impl WorkDetails> {
                 &mut self.suspensions
             }
 
@@ -361,11 +361,11 @@ impl Domains {
 
     /// The deployed units.
     #[must_use]
-    pub const fn units(&self) -> &UnitsSpace {
+    pub const fn units(&self) -> &UnitsDomain {
         &self.units
     }
 
-    /// The current state of a slot as records, apart from [`UnitsSpace::next_rows`].
+    /// The current state of a slot as records, apart from [`UnitsDomain::next_rows`].
     #[must_use]
     pub fn records(&self, slot: Slot) -> Vec<Record> {
         let mut page = RecordPage::without_unit_rows();

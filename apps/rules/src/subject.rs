@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use crate::archive::ended::{ArchiveRef, ArchiveSpace};
+use crate::archive::ended::{ArchiveDomain, ArchiveRef};
 use crate::auctions::auction;
 use crate::ids::{EventId, ItemId};
 use crate::ticketing::{box_office, waiting_room};
@@ -36,7 +36,7 @@ impl box_office::Command {
     }
 }
 
-impl ArchiveSpace {
+impl ArchiveDomain {
     fn away_either(&self, auction_id: Uuid, item_id: ItemId) -> Option<ArchiveRef> {
         self.archived(auction_id)
             .or_else(|| self.archived_item(item_id))

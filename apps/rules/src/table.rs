@@ -17,7 +17,7 @@
 macro_rules! domains {
     ($make:ident) => {
         $make! {
-            wallets: WalletSpace = Wallet {
+            wallets: WalletDomain = Wallet {
                 command wallet::Command => apply() -> wallet::Done | wallet::Rejection,
                 query wallet::Query => query() -> wallet::Answer,
                 change wallet::Change,
@@ -27,12 +27,12 @@ macro_rules! domains {
                 record Wallet(wallet::BalanceRecord),
                 record WalletOwner(wallet::WalletOwner),
             }
-            rates: RatesSpace = Rates {
+            rates: RatesDomain = Rates {
                 command rates::SetRates => set() -> rates::Rates | rates::Rejection,
                 change rates::RatesSet,
                 record Rates(rates::Rates),
             }
-            orders: OrderSpace = Tickets {
+            orders: OrderDomain = Tickets {
                 command order::OrderCommand => apply(sales) -> order::Done | order::Rejection,
                 query order::Query => query(sales) -> order::Answer,
                 change order::Change,
@@ -46,7 +46,7 @@ macro_rules! domains {
                 record OrderTerms(order::TermsReplaced),
                 due next_deadline => fire_next(sales),
             }
-            people: PersonSpace = Person {
+            people: PersonDomain = Person {
                 command person::Command => apply(desks, gifts, wallets) -> person::PersonSaved | person::Rejection,
                 query person::Query => query(handles, gifts) -> person::Answer,
                 change person::Change,
@@ -54,14 +54,14 @@ macro_rules! domains {
                 job Mail(person::Mail) => finish_mail(),
                 job Push(person::Push) => finish_push(),
             }
-            mailboxes: MailboxSpace = Mailbox {
+            mailboxes: MailboxDomain = Mailbox {
                 command mailbox::CountCode => count() -> mailbox::Counted,
             }
-            passes: PassSpace = Passes {
+            passes: PassDomain = Passes {
                 command passes::Command => apply() -> passes::PassesSaved,
                 query passes::Query => query() -> passes::Answer,
             }
-            desks: DeskSpace = Desk {
+            desks: DeskDomain = Desk {
                 command desk::DeskCommand => apply() -> desk::Done | desk::Rejection,
                 query desk::Query => query() -> desk::Answer,
                 change desk::Change,
@@ -71,31 +71,31 @@ macro_rules! domains {
                 record Request(desk::DeskRequest),
                 due next_deadline => fire_next(),
             }
-            ended: ArchiveSpace = Ended {
+            ended: ArchiveDomain = Ended {
                 command ended::Command => apply(auctions, sales, orders, saleroom, desks) -> ended::Done | ended::Rejection,
                 query ended::Query => query(auctions, sales, orders, saleroom, desks) -> ended::Answer,
                 change ended::Archived,
                 record Archived(ended::Archived),
                 due next_deadline => fire_next(orders),
             }
-            handles: HandleSpace = Handle {
+            handles: HandleDomain = Handle {
                 command handle::Command => apply(mailboxes) -> handle::Owned | handle::Rejection,
                 query handle::Query => query() -> handle::Answer,
                 message Release(handle::Release) => deliver(),
                 due next_deadline => fire_next(),
             }
-            gifts: GiftSpace = Gift {
+            gifts: GiftDomain = Gift {
                 command gift::Command => apply(wallets) -> gift::Gift | gift::Rejection,
                 query gift::Query => query() -> gift::Answer,
                 change gift::GiftChanged,
                 message HandedOver(gift::HandedOver) => deliver(),
                 due next_deadline => fire_next(wallets),
             }
-            follows: FollowSpace = Follow {
+            follows: FollowDomain = Follow {
                 command follow::Follow => apply(auctions, sales, orders) -> follow::Followed | follow::Rejection,
                 due next_deadline => fire_next(auctions, sales, orders),
             }
-            saleroom: SaleroomSpace = Saleroom {
+            saleroom: SaleroomDomain = Saleroom {
                 command saleroom::Command => apply(auctions) -> saleroom::Done | saleroom::Rejection,
                 query saleroom::Query => query(auctions) -> saleroom::Answer,
                 change saleroom::Change,
@@ -111,7 +111,7 @@ macro_rules! domains {
                 record Payout(saleroom::SellerPayout),
                 due next_deadline => fire_next(),
             }
-            reputations: ReputationSpace = Reputation {
+            reputations: ReputationDomain = Reputation {
                 command reputation::Command => apply() -> Option<reputation::Mark> | reputation::Rejection,
                 query reputation::Query => query() -> reputation::Reputation,
                 change reputation::Mark,
@@ -119,7 +119,7 @@ macro_rules! domains {
                 message CarriedMark(reputation::CarriedMark) => receive_mark(),
                 due next_deadline => fire_next(),
             }
-            shows: ShowSpace = Show {
+            shows: ShowDomain = Show {
                 command show::Command => apply(sales, orders) -> show::Done | show::Rejection,
                 query show::Query => query(sales, orders) -> show::Answer,
                 change show::Change,
@@ -127,27 +127,27 @@ macro_rules! domains {
                 record Artist(show::Artist),
                 due next_deadline => fire_next(sales, orders),
             }
-            reconciliation: ReconciliationSpace = Reconciliation {
+            reconciliation: ReconciliationDomain = Reconciliation {
                 command reconciliation::Command => apply(wallets, sales, orders, saleroom) -> reconciliation::Done | reconciliation::Rejection,
                 query reconciliation::Query => query() -> reconciliation::Answer,
             }
-            budgets: BudgetSpace = Budget {
+            budgets: BudgetDomain = Budget {
                 command budget::SetBudget => set(saleroom) -> budget::EntityBudget | budget::Rejection,
             }
-            hosts: HostSpace = Host {
+            hosts: HostDomain = Host {
                 command host::SetHost => set(auctions, sales, saleroom, shows) -> host::HostSet | host::Rejection,
                 change host::HostChanged,
             }
-            suspensions: SuspensionSpace<PaymentDetails> = Suspension {
+            suspensions: SuspensionDomain<PaymentDetails> = Suspension {
                 command suspension::Command => apply() -> suspension::Done | suspension::Rejection,
                 query suspension::Query => query() -> suspension::Listing,
                 change suspension::Change,
             }
-            acts: ActSpace = Acts {
+            acts: ActDomain = Acts {
                 command acts::ActRecord => apply() -> acts::Recorded,
                 change acts::ActRecord,
             }
-            units: UnitsSpace = Units {
+            units: UnitsDomain = Units {
                 command units::Command => apply() -> units::Reply,
                 query units::Query => query() -> units::Answer,
                 change units::Change,
@@ -158,19 +158,19 @@ macro_rules! domains {
                 record Deployment(units::Deployment),
                 due next_deadline => fire_next(),
             }
-            origins: OriginSpace = Origin {
+            origins: OriginDomain = Origin {
                 command origin::RemoveOrigin => remove(sales, orders) -> origin::OriginRemoved | origin::Rejection,
                 query origin::Query => query(sales) -> origin::Answer,
                 change origin::BuyersRemoved,
                 due next_deadline => fire_next(sales, orders),
             }
-            erasures: ErasureSpace = Erasure {
+            erasures: ErasureDomain = Erasure {
                 command erasure::Command => apply(saleroom) -> erasure::Done | erasure::Rejection,
                 query erasure::Query => query() -> u32,
                 message Erasure(erasure::Begun) => deliver(),
                 due next_deadline => fire_next(),
             }
-            similar: SimilarSpace = Similar {
+            similar: SimilarDomain = Similar {
                 command similar::RecordDetail => record() -> similar::OtherUsers,
                 due next_deadline => fire_next(),
             }

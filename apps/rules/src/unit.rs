@@ -37,7 +37,7 @@ use crate::feature_level::{
 use crate::messages::{Change, Context, Notice};
 use crate::suspension;
 use crate::ticketing::origin::Wanted;
-use crate::ticketing::show::ShowSpace;
+use crate::ticketing::show::ShowDomain;
 use crate::ticketing::{box_office, order, waiting_room};
 use admission::Growth;
 pub use compact::{CompactBid, CompactBidReply};
@@ -529,7 +529,7 @@ impl Space for Unit {
         let wrapped = |answer| Answer::Domain(Named(answer));
         match domain_query {
             domains::DomainQuery::Show(domain_query) => {
-                let answer = ShowSpace::slow_answer(domain_query, sales, orders)?;
+                let answer = ShowDomain::slow_answer(domain_query, sales, orders)?;
                 Some(Box::new(move || wrapped(domains::Answer::Show(answer()))))
             }
             domains::DomainQuery::Ended(domain_query) => {

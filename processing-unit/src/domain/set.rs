@@ -14,14 +14,14 @@ use uuid::Uuid;
 use super::message::Notice;
 use super::unread_messages::Unread;
 use crate::feature_level::LEVEL_FAULT_ISOLATION;
-use crate::suspension::{Change, SuspensionSpace, Work, WorkDetails};
+use crate::suspension::{Change, SuspensionDomain, Work, WorkDetails};
 
 /// All domains of a partition, whose change events have the type `C`.
 pub trait DomainSet<C: From<Change>> {
     /// The body of a cross-partition message to any of the domains.
     type Notice: DeserializeOwned + Deref<Target = dyn Notice>;
 
-    fn suspensions(&mut self) -> &mut SuspensionSpace<impl WorkDetails>;
+    fn suspensions(&mut self) -> &mut SuspensionDomain<impl WorkDetails>;
 
     /// The cross-partition messages that cannot be decoded yet.
     fn unread(&mut self) -> &mut Unread;

@@ -8,4 +8,4 @@ pub mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::{SuspensionSpace, Work, WorkDetails};
+pub use space::{SuspensionDomain, Work, WorkDetails};

@@ -113,15 +113,15 @@ impl WorkDetails for () {}
 
 /// All suspended work of a partition.
 #[derive(Debug, Default)]
-pub struct SuspensionSpace<D = ()> {
+pub struct SuspensionDomain<D = ()> {
     /// Keyed by entity and sequence number.
     items: DeadlineMap<StoredItem>,
     details: PhantomData<D>,
 }
 
-scheduled_by!(pub SuspensionSpace<D>.items.due);
+scheduled_by!(pub SuspensionDomain<D>.items.due);
 
-impl<D: WorkDetails> SuspensionSpace<D> {
+impl<D: WorkDetails> SuspensionDomain<D> {
     fn push(&mut self, item: StoredItem) {
         let entity = item.work.entity();
         let last = self.items.of(entity).next_back();
@@ -269,7 +269,7 @@ impl<D: WorkDetails> SuspensionSpace<D> {
     }
 }
 
-impl<D> Domain for SuspensionSpace<D> {
+impl<D> Domain for SuspensionDomain<D> {
     fn view(&self) -> Box<dyn SlotsView> {
         self.items.view()
     }

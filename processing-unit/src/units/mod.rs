@@ -5,4 +5,4 @@ mod space;
 
 pub use deployed::*;
 pub use messages::{DEPLOYMENT_RECORD, ROW_RECORD, SPACE_TOPIC, TOPIC, UnitWebhook};
-pub use space::UnitsSpace;
+pub use space::UnitsDomain;

@@ -32,7 +32,7 @@ const FUEL_PER_STEP: u64 = 2;
 
 /// All deployed units of a partition.
 #[derive(Debug, Default)]
-pub struct UnitsSpace(Units);
+pub struct UnitsDomain(Units);
 
 /// The log entry being applied, through which units get the time and random numbers, and emit their effects.
 struct CurrentEntry<'a, 'b, C>(&'a mut ApplyContext<'b, C>);
@@ -131,7 +131,7 @@ impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
     }
 }
 
-impl UnitsSpace {
+impl UnitsDomain {
     /// A unit's rejections are part of its reply, which also carries the cost of the call.
     pub fn apply(
         &mut self,
@@ -297,7 +297,7 @@ impl SlotsView for View {
     }
 }
 
-impl Domain for UnitsSpace {
+impl Domain for UnitsDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.0.view())
     }

@@ -44,11 +44,11 @@ impl Mailbox {
 
 /// All addresses of a partition.
 #[derive(Debug, Default)]
-pub struct MailboxSpace {
+pub struct MailboxDomain {
     slots: SlotMap<Entities<Uuid, Named<Mailbox>>>,
 }
 
-impl MailboxSpace {
+impl MailboxDomain {
     /// Counts a code.
     ///
     /// # Errors
@@ -74,7 +74,7 @@ impl MailboxSpace {
     }
 }
 
-impl Domain for MailboxSpace {
+impl Domain for MailboxDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

@@ -14,4 +14,4 @@ mod space;
 pub use processing_unit::budget::*;
 pub use reserves::RESERVE_BYTES;
 pub(crate) use reserves::{Reserve, Reserves};
-pub use space::BudgetSpace;
+pub use space::BudgetDomain;

@@ -6,7 +6,7 @@ use grid_core::{CodecError, Slot, SlotMap};
 use uuid::Uuid;
 
 use super::messages::{BUDGET_BYTES_DEFAULT, BUDGET_BYTES_MAX, EntityBudget, Rejection, SetBudget};
-use crate::auctions::saleroom::SaleroomSpace;
+use crate::auctions::saleroom::SaleroomDomain;
 use crate::common::slots::{Entities, SlotsView, ids_in, restore_slot, take_entity};
 use crate::domain::Domain;
 use crate::feature_level::LEVEL_ACCESS_CONTROL;
@@ -15,17 +15,17 @@ use crate::messages::Context;
 
 /// The budgets that differ from the default, each in its entity's slot.
 #[derive(Debug, Default)]
-pub struct BudgetSpace {
+pub struct BudgetDomain {
     slots: SlotMap<Entities<Uuid, u64>>,
 }
 
-impl BudgetSpace {
+impl BudgetDomain {
     pub(crate) fn set(
         &mut self,
         context: Context,
         by: Actor,
         SetBudget { entity, bytes }: SetBudget,
-        saleroom: &mut SaleroomSpace,
+        saleroom: &mut SaleroomDomain,
     ) -> Result<EntityBudget, Rejection> {
         if !by.is_manager {
             return Err(Rejection::Forbidden {});
@@ -58,7 +58,7 @@ impl BudgetSpace {
     }
 }
 
-impl Domain for BudgetSpace {
+impl Domain for BudgetDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

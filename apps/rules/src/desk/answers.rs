@@ -13,7 +13,7 @@ use super::receivers::ReceiverState;
 use super::request::ChatSide;
 use super::request_list::{REQUESTS_LISTED_MAX, requests};
 use super::settings::DeskRole;
-use super::space::DeskSpace;
+use super::space::DeskDomain;
 use super::state::{Desk, StoredRequest};
 use crate::domain::message::Query as _;
 use crate::ids::{Actor, UserId};
@@ -23,7 +23,7 @@ pub const MESSAGES_LISTED_MAX: usize = 50;
 /// The page size of each receiver's webhooks.
 pub const WEBHOOKS_LISTED_MAX: usize = 50;
 
-impl DeskSpace {
+impl DeskDomain {
     #[must_use]
     pub(crate) fn query(&self, query: &Query) -> Answer {
         let (staff_query, by) = match query {

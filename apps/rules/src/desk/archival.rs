@@ -17,7 +17,7 @@ use super::queries::{RequestLine, StaffQuery};
 use super::request::OwnRequest;
 use super::retention::TEXT_RETENTION_MS;
 use super::settings::DeskRole;
-use super::space::DeskSpace;
+use super::space::DeskDomain;
 use super::state::{ArchivedBlock, Desk, StoredRequest};
 use crate::archive::ended::messages::ArchiveRef;
 use crate::archive::pack_id;
@@ -93,7 +93,7 @@ fn ended_at(stored: &StoredRequest) -> Timestamp {
         .map_or(active_at.0, |due| due - TEXT_RETENTION_MS)
 }
 
-impl DeskSpace {
+impl DeskDomain {
     /// The pack IDs of a slot's blocks whose latest request to end had ended by a time.
     pub(crate) fn ended_in(&self, slot: Slot, by: Timestamp) -> Vec<Uuid> {
         let mut ids = Vec::new();

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::messages::{Change, DESK_ID, Notice, OwnRequestChanged};
 use super::request::OwnRequest;
-use super::space::DeskSpace;
+use super::space::DeskDomain;
 use super::state::OwnRequests;
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
 use crate::common::slots::remove_and_free;
@@ -20,7 +20,7 @@ use crate::moment::Moment;
 /// Maximum requests listed per user. SQL has all of them.
 const REQUESTS_LISTED_MAX: usize = 100;
 
-impl DeskSpace {
+impl DeskDomain {
     pub(super) fn update_client_copy(&mut self, context: Context, user: UserId, own: OwnRequest) {
         let entry = self.entry(user);
         let requests = &mut entry.requests;

@@ -58,5 +58,5 @@ pub use request_list::REQUESTS_LISTED_MAX;
 pub use retention::{
     TEXT_BYTES_MAX, TEXT_BYTES_OF_PERSON_MAX, TEXT_RETENTION_MS, TEXTS_OF_PERSON_MAX,
 };
-pub use space::DeskSpace;
+pub use space::DeskDomain;
 pub use webhook_delivery::RECEIVERS_MAX;

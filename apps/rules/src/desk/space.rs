@@ -28,15 +28,15 @@ use crate::ticketing::order::desk_refunds::DeskRefundUpdate;
 /// Invariants: every desk has an index, equal to a fresh one; `due` has each desk's next deadline; every open request is assigned
 /// to a present member, unless no member other than its client is present or a rebalancing round is under way.
 #[derive(Debug, Default)]
-pub struct DeskSpace {
+pub struct DeskDomain {
     pub(super) slots: SlotMap<DeskSlot>,
     indexes: FixedHashMap<Uuid, DeskIndex>,
     due: Deadlines<Uuid>,
 }
 
-scheduled_by!(DeskSpace.due);
+scheduled_by!(DeskDomain.due);
 
-impl DeskSpace {
+impl DeskDomain {
     /// The logical size of a desk; 0 if there is none with this ID.
     pub(crate) fn desk_bytes(&self, desk_id: Uuid) -> u64 {
         /// A request without its texts.
@@ -222,7 +222,7 @@ impl DeskSpace {
     }
 }
 
-impl Domain for DeskSpace {
+impl Domain for DeskDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

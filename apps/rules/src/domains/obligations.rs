@@ -1,34 +1,34 @@
 //! Each domain's answer to whether a user can be erased. The table calls every domain, so one without an answer does not compile.
 
 use grid_core::Timestamp;
-use processing_unit::acts::ActSpace;
+use processing_unit::acts::ActDomain;
 
 use super::Domains;
-use crate::accounts::erasure::{ErasureSpace, Obligation};
-use crate::accounts::follow::FollowSpace;
-use crate::accounts::gift::GiftSpace;
-use crate::accounts::handle::HandleSpace;
-use crate::accounts::mailbox::MailboxSpace;
-use crate::accounts::person::PersonSpace;
-use crate::accounts::similar::SimilarSpace;
-use crate::archive::ended::ArchiveSpace;
-use crate::auctions::auction::AuctionSpace;
-use crate::auctions::reputation::ReputationSpace;
-use crate::auctions::saleroom::SaleroomSpace;
-use crate::budget::BudgetSpace;
-use crate::desk::DeskSpace;
-use crate::host::HostSpace;
+use crate::accounts::erasure::{ErasureDomain, Obligation};
+use crate::accounts::follow::FollowDomain;
+use crate::accounts::gift::GiftDomain;
+use crate::accounts::handle::HandleDomain;
+use crate::accounts::mailbox::MailboxDomain;
+use crate::accounts::person::PersonDomain;
+use crate::accounts::similar::SimilarDomain;
+use crate::archive::ended::ArchiveDomain;
+use crate::auctions::auction::AuctionDomain;
+use crate::auctions::reputation::ReputationDomain;
+use crate::auctions::saleroom::SaleroomDomain;
+use crate::budget::BudgetDomain;
+use crate::desk::DeskDomain;
+use crate::host::HostDomain;
 use crate::ids::{AuctionId, UserId};
-use crate::payments::rates::RatesSpace;
-use crate::payments::reconciliation::ReconciliationSpace;
-use crate::payments::wallet::{self, WalletSpace};
-use crate::suspension::SuspensionSpace;
+use crate::payments::rates::RatesDomain;
+use crate::payments::reconciliation::ReconciliationDomain;
+use crate::payments::wallet::{self, WalletDomain};
+use crate::suspension::SuspensionDomain;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::{Order, OrderSpace, Refund, RefundStage};
-use crate::ticketing::origin::OriginSpace;
-use crate::ticketing::passes::PassSpace;
-use crate::ticketing::show::ShowSpace;
-use crate::units::UnitsSpace;
+use crate::ticketing::order::{Order, OrderDomain, Refund, RefundStage};
+use crate::ticketing::origin::OriginDomain;
+use crate::ticketing::passes::PassDomain;
+use crate::ticketing::show::ShowDomain;
+use crate::units::UnitsDomain;
 
 /// How long the winner of a single auction waits for an invoice, in ms. A host need not write one, so the wait must end.
 const INVOICE_WAIT_MS: u64 = 14 * 86_400_000;
@@ -45,7 +45,7 @@ pub(super) trait Obligations {
     fn obligations(&self, inquiry: Inquiry<'_>) -> Vec<Obligation>;
 }
 
-impl Obligations for AuctionSpace {
+impl Obligations for AuctionDomain {
     fn obligations(&self, inquiry: Inquiry<'_>) -> Vec<Obligation> {
         let awaits_invoice = |id: AuctionId, ended_at: Timestamp| {
             inquiry.now.millis_since(ended_at) < INVOICE_WAIT_MS
@@ -57,14 +57,14 @@ impl Obligations for AuctionSpace {
     }
 }
 
-impl Obligations for SaleroomSpace {
+impl Obligations for SaleroomDomain {
     fn obligations(&self, inquiry: Inquiry<'_>) -> Vec<Obligation> {
         let titles = self.titles_binding(inquiry.user);
         titles.map(Obligation::Sale).collect()
     }
 }
 
-impl Obligations for WalletSpace {
+impl Obligations for WalletDomain {
     fn obligations(&self, Inquiry { user, .. }: Inquiry<'_>) -> Vec<Obligation> {
         let wallet::Answer::Wallets(own) = self.query(&wallet::Query::Wallets { user });
         let has_debt = own.wallets.iter().any(|wallet| wallet.owed.is_some());
@@ -79,7 +79,7 @@ impl Obligations for WalletSpace {
     }
 }
 
-impl Obligations for OrderSpace {
+impl Obligations for OrderDomain {
     fn obligations(&self, inquiry: Inquiry<'_>) -> Vec<Obligation> {
         let is_owed = |refund: &Refund| refund.stage != RefundStage::Sent;
         let is_pending = |order: &Order| order.stage.is_open() || order.refunds.iter().any(is_owed);
@@ -100,17 +100,17 @@ macro_rules! without_obligations {
 
 without_obligations! {
     // Holds and places expire, tickets stay valid, and managers run an erased host's events.
-    OnSales, ShowSpace, OriginSpace, HostSpace, PassSpace, FollowSpace,
+    OnSales, ShowDomain, OriginDomain, HostDomain, PassDomain, FollowDomain,
     // The erasure removes their personal data. A gift's money is held in the wallet.
-    PersonSpace, HandleSpace, GiftSpace, DeskSpace,
+    PersonDomain, HandleDomain, GiftDomain, DeskDomain,
     // Marks and hashes outlast an erasure on purpose.
-    ReputationSpace, SimilarSpace, MailboxSpace,
+    ReputationDomain, SimilarDomain, MailboxDomain,
     // Only entities whose money is settled are archived.
-    ArchiveSpace,
+    ArchiveDomain,
     // A deployed unit's data is its owner's to erase.
-    UnitsSpace,
+    UnitsDomain,
     // These store nothing about a user's dealings.
-    RatesSpace, BudgetSpace, ActSpace, ErasureSpace,
+    RatesDomain, BudgetDomain, ActDomain, ErasureDomain,
     // Their work is the operator's, and money for an erased user is listed as unclaimed.
-    ReconciliationSpace, SuspensionSpace<super::PaymentDetails>,
+    ReconciliationDomain, SuspensionDomain<super::PaymentDetails>,
 }

@@ -7,4 +7,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::HostSpace;
+pub use space::HostDomain;

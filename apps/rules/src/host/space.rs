@@ -4,20 +4,20 @@ use grid_core::{CodecError, Slot, SlotMap};
 use uuid::Uuid;
 
 use super::messages::{HostChanged, HostSet, HostedKind, Rejection, SetHost};
-use crate::auctions::auction::AuctionSpace;
-use crate::auctions::saleroom::SaleroomSpace;
+use crate::auctions::auction::AuctionDomain;
+use crate::auctions::saleroom::SaleroomDomain;
 use crate::common::slots::{Entities, SlotsView};
 use crate::domain::Domain;
 use crate::ids::{Actor, AuctionId, EventId};
 use crate::messages::Context;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::show::{ShowSpace, set_event_host};
+use crate::ticketing::show::{ShowDomain, set_event_host};
 
 /// Transfers entities between hosts. It has no state.
 #[derive(Debug, Default)]
-pub struct HostSpace;
+pub struct HostDomain;
 
-impl HostSpace {
+impl HostDomain {
     #[expect(
         clippy::unused_self,
         clippy::too_many_arguments,
@@ -28,10 +28,10 @@ impl HostSpace {
         context: Context,
         by: Actor,
         SetHost { kind, id, host }: SetHost,
-        auctions: &mut AuctionSpace,
+        auctions: &mut AuctionDomain,
         sales: &mut OnSales,
-        saleroom: &mut SaleroomSpace,
-        shows: &mut ShowSpace,
+        saleroom: &mut SaleroomDomain,
+        shows: &mut ShowDomain,
     ) -> Result<HostSet, Rejection> {
         if !by.is_manager {
             return Err(Rejection::Forbidden {});
@@ -67,7 +67,7 @@ impl HostSpace {
     }
 }
 
-impl Domain for HostSpace {
+impl Domain for HostDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(SlotMap::<Entities<Uuid, u64>>::default())
     }

@@ -27,7 +27,7 @@ pub const AHEAD_MS_MAX: u64 = 2 * 86_400_000;
 
 /// The exchange rates. Empty in every partition but the one that owns [`RATES_ID`].
 #[derive(Debug, Default)]
-pub struct RatesSpace {
+pub struct RatesDomain {
     slots: SlotMap<Named<Option<Rates>>>,
 }
 
@@ -48,7 +48,7 @@ fn is_past_or_near(date: &str, now: Timestamp) -> Option<bool> {
     Some(begins <= now + AHEAD_MS_MAX)
 }
 
-impl RatesSpace {
+impl RatesDomain {
     /// The current rates, if there are any.
     #[must_use]
     pub fn rates(&self) -> Option<&Rates> {
@@ -127,7 +127,7 @@ impl RatesSpace {
     }
 }
 
-impl Domain for RatesSpace {
+impl Domain for RatesDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

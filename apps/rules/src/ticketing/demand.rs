@@ -3,12 +3,12 @@
 use grid_core::Demand;
 
 use super::on_sale::OnSales;
-use super::order::OrderSpace;
+use super::order::OrderDomain;
 use super::show::schedule::Opening;
 
 impl OnSales {
     /// Visits every event that is not cancelled. Each unsold seat counts as one buyer, unless more users are waiting.
-    pub(crate) fn visit_demand(&self, orders: &OrderSpace, visit: &mut dyn FnMut(Demand)) {
+    pub(crate) fn visit_demand(&self, orders: &OrderDomain, visit: &mut dyn FnMut(Demand)) {
         for event_id in self.box_office.event_ids() {
             let status = self.box_office.on_sale_status(event_id);
             let Some((status, (_, settings))) = status.zip(self.box_office.settings(event_id))

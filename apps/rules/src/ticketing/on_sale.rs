@@ -7,17 +7,17 @@ use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_REPAIRS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{
-    BoxOfficeSpace, Command, NewEvent, Rejection, Reply, TicketEnd, TicketView,
+    BoxOfficeDomain, Command, NewEvent, Rejection, Reply, TicketEnd, TicketView,
 };
 use crate::ticketing::show::messages::{Change, Show, ShowEdited};
 use crate::ticketing::show::settings::ShowSettings;
-use crate::ticketing::waiting_room::WaitingRoomSpace;
+use crate::ticketing::waiting_room::WaitingRoomDomain;
 
 /// A partition's ticket on-sales. Auction sales are in `saleroom`.
 #[derive(Debug, Default)]
 pub(crate) struct OnSales {
-    pub(crate) box_office: BoxOfficeSpace,
-    pub(crate) waiting_rooms: WaitingRoomSpace,
+    pub(crate) box_office: BoxOfficeDomain,
+    pub(crate) waiting_rooms: WaitingRoomDomain,
 }
 
 impl OnSales {

@@ -34,11 +34,11 @@ struct Device {
 
 /// All devices of a partition.
 #[derive(Debug, Default)]
-pub struct PassSpace {
+pub struct PassDomain {
     slots: SlotMap<Entities<Uuid, Named<Device>>>,
 }
 
-impl PassSpace {
+impl PassDomain {
     /// Applies a command. A push token that is too long is ignored, because the gateway has already validated it.
     pub(crate) fn apply(
         &mut self,
@@ -107,7 +107,7 @@ impl PassSpace {
     }
 }
 
-impl Domain for PassSpace {
+impl Domain for PassDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

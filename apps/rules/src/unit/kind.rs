@@ -11,7 +11,7 @@ use crate::common::named::Named;
 use crate::domain::message::{ChangeEvent, JobKind};
 use crate::messages::{Change, DomainChange, Task, decode_task, job_kind};
 use crate::payments::payment;
-use crate::units::{self, UnitsSpace};
+use crate::units::{self, UnitsDomain};
 
 /// The [`UnitKind`] of a grid with the applications.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ impl UnitKind for WithApps {
         change_at::<Change>(batch, index)
     }
 
-    fn units<'a>(&self, state: &'a dyn Partition) -> Option<&'a UnitsSpace> {
+    fn units<'a>(&self, state: &'a dyn Partition) -> Option<&'a UnitsDomain> {
         let state: &PartitionState<Unit> = (state as &dyn Any).downcast_ref()?;
         Some(&state.space().domains.units)
     }

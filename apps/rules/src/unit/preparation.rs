@@ -20,7 +20,7 @@ use crate::common::named::Named;
 use crate::domains;
 use crate::ids::EventId;
 use crate::messages::Context;
-use crate::ticketing::box_office::{self, BoxOfficeSpace, CapturedHall, HallWork, NewHall};
+use crate::ticketing::box_office::{self, BoxOfficeDomain, CapturedHall, HallWork, NewHall};
 use crate::ticketing::show;
 
 /// A preparation whose command has not come after this long is dropped, in ms.
@@ -88,7 +88,7 @@ impl Preparation {
 pub(super) struct Preparing(Option<Arc<Preparation>>);
 
 impl Preparing {
-    pub(super) fn begin(&mut self, context: Context, events: &BoxOfficeSpace, announced: Prepare) {
+    pub(super) fn begin(&mut self, context: Context, events: &BoxOfficeDomain, announced: Prepare) {
         let preparation = Arc::new(Preparation {
             hall: events.capture_hall(announced.event_id),
             announced,

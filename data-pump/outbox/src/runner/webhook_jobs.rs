@@ -8,7 +8,7 @@ use grid::GridClient;
 use grid_core::PartitionId;
 use processing_unit::jobs::encode_result;
 use processing_unit::units::requests::{ServiceRequest, service_receiver};
-use processing_unit::units::{UnitWebhook, UnitsSpace, webhook_receiver};
+use processing_unit::units::{UnitWebhook, UnitsDomain, webhook_receiver};
 use processing_unit::webhook::{Webhook, WebhookOutcome};
 use processing_unit::{Platform, UnitKind};
 use uuid::Uuid;
@@ -31,7 +31,11 @@ impl AssignedUrls {
         let before = std::mem::take(&mut self.0);
         for partition in client.local_partitions() {
             client.inspect_if_leader(partition, |state| {
-                for (_, release) in kind.units(state).into_iter().flat_map(UnitsSpace::releases) {
+                for (_, release) in kind
+                    .units(state)
+                    .into_iter()
+                    .flat_map(UnitsDomain::releases)
+                {
                     for (name, url) in &release.webhooks {
                         let receiver = webhook_receiver(&release.interface.name, name);
                         self.0.insert((partition, receiver), url.clone());

@@ -11,4 +11,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::ErasureSpace;
+pub use space::ErasureDomain;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{Begun, Command, Done, ERASURE_TIMEOUT_MS, Query, Rejection, Step};
-use crate::auctions::saleroom::SaleroomSpace;
+use crate::auctions::saleroom::SaleroomDomain;
 use crate::common::deadlines::scheduled_by;
 use crate::common::slots::SlotsView;
 use crate::common::timed::{DeadlineMap, HasDeadline, Key};
@@ -43,15 +43,15 @@ impl Erasure {
 
 /// The erasures in progress.
 #[derive(Debug, Default)]
-pub struct ErasureSpace {
+pub struct ErasureDomain {
     erasures: DeadlineMap<Erasure>,
     /// Derived: each user and attempt.
     stopped: BTreeSet<(UserId, Uuid)>,
 }
 
-scheduled_by!(ErasureSpace.erasures.due);
+scheduled_by!(ErasureDomain.erasures.due);
 
-impl ErasureSpace {
+impl ErasureDomain {
     pub(crate) fn is_stopped(&self, user: UserId) -> bool {
         let attempts = (user, Uuid::nil())..=(user, Uuid::max());
         self.stopped.range(attempts).next().is_some()
@@ -62,7 +62,7 @@ impl ErasureSpace {
         context: Context,
         _: Actor,
         command: Command,
-        saleroom: &mut SaleroomSpace,
+        saleroom: &mut SaleroomDomain,
     ) -> Result<Done, Rejection> {
         let (home, attempt) = (command.home, command.attempt);
         let (users, recipients) = match command.step {
@@ -142,7 +142,7 @@ impl ErasureSpace {
     }
 }
 
-impl Domain for ErasureSpace {
+impl Domain for ErasureDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         self.erasures.view()
     }

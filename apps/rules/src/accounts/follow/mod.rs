@@ -13,4 +13,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::FollowSpace;
+pub use space::FollowDomain;

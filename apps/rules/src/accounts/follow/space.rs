@@ -8,14 +8,14 @@ use super::messages::{
     Follow, Followed, HOLD_REMINDER_MS, LOT_REMINDER_MS, OUTBID_PAUSE_MS, Rejection,
 };
 use crate::accounts::person::messages::{Mail, MailKind, Notice};
-use crate::auctions::auction::{self, AuctionSpace, BidderStatus, Status};
+use crate::auctions::auction::{self, AuctionDomain, BidderStatus, Status};
 use crate::common::named::is_default;
 use crate::common::timed::{DeadlineMap, HasDeadline, Key, timed_domain};
 use crate::feature_level::LEVEL_BUDGETS;
 use crate::ids::{Actor, AuctionId, EventId, HoldId, UserId};
 use crate::messages::{Context, write};
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::order::OrderDomain;
 
 /// The period over which the notifications of one lot's followers are spread, in ms.
 const JITTER_MS: u64 = 4_000;
@@ -101,13 +101,13 @@ fn is_over(lot: &BidderStatus) -> bool {
 
 /// All followers of a partition.
 #[derive(Debug, Default)]
-pub struct FollowSpace {
+pub struct FollowDomain {
     followers: DeadlineMap<Follower>,
 }
 
-timed_domain!(FollowSpace.followers);
+timed_domain!(FollowDomain.followers);
 
-impl FollowSpace {
+impl FollowDomain {
     /// When the earliest deadline needs a tick.
     pub(crate) fn next_tick(&self) -> Option<Timestamp> {
         let (_, follower) = self.followers.first_due()?;
@@ -123,9 +123,9 @@ impl FollowSpace {
         context: Context,
         Actor { user, .. }: Actor,
         request: Follow,
-        auctions: &mut AuctionSpace,
+        auctions: &mut AuctionDomain,
         sales: &mut OnSales,
-        orders: &mut OrderSpace,
+        orders: &mut OrderDomain,
     ) -> Result<Followed, Rejection> {
         let now = context.now();
         let (key, follower) = match (request.auction_id, request.event_id, request.hold_id) {
@@ -161,7 +161,7 @@ impl FollowSpace {
     pub(crate) fn watch(
         &mut self,
         context: Context,
-        auctions: &mut AuctionSpace,
+        auctions: &mut AuctionDomain,
         command: auction::Command,
     ) -> Result<auction::Reply, auction::Rejection> {
         use auction::Command::{Cancel, Close, PlaceBid};
@@ -219,9 +219,9 @@ impl FollowSpace {
     pub(crate) fn fire_next(
         &mut self,
         context: Context,
-        auctions: &mut AuctionSpace,
+        auctions: &mut AuctionDomain,
         sales: &mut OnSales,
-        orders: &mut OrderSpace,
+        orders: &mut OrderDomain,
     ) {
         let Some((key, mut follower)) = self.followers.first_due() else {
             return;
@@ -249,7 +249,7 @@ impl FollowSpace {
 
     fn lot_mail(
         &mut self,
-        auctions: &AuctionSpace,
+        auctions: &AuctionDomain,
         (key, mut follower): (Key, Follower),
         now: Timestamp,
     ) -> Option<Mail> {
@@ -274,7 +274,7 @@ impl FollowSpace {
 
     fn hold_mail(
         &mut self,
-        (sales, orders): (&OnSales, &OrderSpace),
+        (sales, orders): (&OnSales, &OrderDomain),
         (key, mut follower): (Key, Follower),
         buyer: UserId,
         now: Timestamp,

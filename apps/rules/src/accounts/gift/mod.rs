@@ -17,4 +17,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::GiftSpace;
+pub use space::GiftDomain;

@@ -13,7 +13,7 @@ use crate::common::timed::{DeadlineMap, HasDeadline, Key, timed_domain};
 use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::{Context, JobClass, Task, enqueue_job, may_notify, write};
-use crate::payments::wallet::WalletSpace;
+use crate::payments::wallet::WalletDomain;
 
 /// How long a gift is listed after its deadline, in ms. SQL has all gifts.
 const RETENTION_MS: u64 = 30 * 86_400_000;
@@ -54,13 +54,13 @@ fn mail_about(gift: &Gift, kind: MailKind) -> Mail {
 
 /// All gifts of a partition.
 #[derive(Debug, Default)]
-pub struct GiftSpace {
+pub struct GiftDomain {
     gifts: DeadlineMap<StoredGift>,
 }
 
-timed_domain!(GiftSpace.gifts);
+timed_domain!(GiftDomain.gifts);
 
-impl GiftSpace {
+impl GiftDomain {
     /// Applies a command.
     ///
     /// # Errors
@@ -70,7 +70,7 @@ impl GiftSpace {
         context: Context,
         by: Actor,
         command: Command,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
     ) -> Result<Gift, Rejection> {
         match command {
             Command::Offer(offer) => self.offer(context, by.user, offer, wallets),
@@ -88,7 +88,7 @@ impl GiftSpace {
         context: Context,
         from: UserId,
         offer: Offer,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
     ) -> Result<Gift, Rejection> {
         let (ticket, money) = match offer.given {
             Given::Ticket(ticket) => (Some(ticket), None),
@@ -151,7 +151,7 @@ impl GiftSpace {
         context: Context,
         to: UserId,
         take: Take,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
     ) -> Result<Gift, Rejection> {
         let Take { from, gift_id, .. } = take;
         let key = (from.0, gift_id);
@@ -257,7 +257,7 @@ impl GiftSpace {
     }
 
     /// Expires the first gift that is due, or drops one that ended long ago.
-    pub(crate) fn fire_next(&mut self, context: Context, wallets: &mut WalletSpace) {
+    pub(crate) fn fire_next(&mut self, context: Context, wallets: &mut WalletDomain) {
         match self.gifts.first_due() {
             Some(due) if due.1.gift.state == GiftState::Offered => {
                 self.return_to_sender(context, due, GiftState::Lapsed, wallets);
@@ -272,7 +272,7 @@ impl GiftSpace {
         context: Context,
         (key, stored): (Key, StoredGift),
         state: GiftState,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
     ) -> Gift {
         wallets.release_gift(context, UserId(key.0), key.1);
         self.store(context, (key, stored), state)

@@ -16,4 +16,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::HandleSpace;
+pub use space::HandleDomain;

@@ -10,7 +10,7 @@ use super::messages::{
     Answer, Code, CodeProof, Command, GUESTS_MAX, HandleOp, LOGIN_CODE_MS, Owned,
     PASSWORD_PAUSE_MS_MAX, PASSWORD_TRIES_FREE, Query, Rejection, Release, STAFF_MAX,
 };
-use crate::accounts::mailbox::{CountCode, MailboxSpace};
+use crate::accounts::mailbox::{CountCode, MailboxDomain};
 use crate::accounts::person::messages::{Addressee, CODE_TRIES, Mail, MailKind};
 use crate::common::timed::{DeadlineMap, HasDeadline, Key, timed_domain};
 use crate::ids::{Actor, UserId};
@@ -188,13 +188,13 @@ fn key(handle: Uuid) -> Key {
 
 /// All handles of a partition.
 #[derive(Debug, Default)]
-pub struct HandleSpace {
+pub struct HandleDomain {
     handles: DeadlineMap<Handle>,
 }
 
-timed_domain!(HandleSpace.handles);
+timed_domain!(HandleDomain.handles);
 
-impl HandleSpace {
+impl HandleDomain {
     /// Applies a command.
     ///
     /// # Errors
@@ -204,7 +204,7 @@ impl HandleSpace {
         context: Context,
         by: Actor,
         command: Command,
-        mailboxes: &mut MailboxSpace,
+        mailboxes: &mut MailboxDomain,
     ) -> Result<Owned, Rejection> {
         let (id, now) = (command.handle, context.now());
         // A code that the full outbox rejects is not counted.

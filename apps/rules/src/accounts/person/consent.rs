@@ -1,11 +1,11 @@
 //! Records an account's consent to the processing of personal data.
 
 use super::messages::{Change, Consent, Consented, PERSONAL_DATA};
-use super::space::PersonSpace;
+use super::space::PersonDomain;
 use crate::ids::UserId;
 use crate::messages::Context;
 
-impl PersonSpace {
+impl PersonDomain {
     /// Accepting a version again keeps the first time. Earlier versions remain as change events.
     ///
     /// This consent does not count against `CONSENTS_MAX`, so that other consents cannot block a registration.

@@ -3,19 +3,19 @@
 use grid_core::Slot;
 
 use super::messages::{Change, PersonForgotten, PersonSaved, Rejection};
-use super::space::{PersonSpace, has_guest_mail};
+use super::space::{PersonDomain, has_guest_mail};
 use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
-use crate::payments::wallet::WalletSpace;
+use crate::payments::wallet::WalletDomain;
 
-impl PersonSpace {
+impl PersonDomain {
     pub(super) fn forget(
         &mut self,
         context: Context,
         by: Actor,
         user: Option<UserId>,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
     ) -> Result<PersonSaved, Rejection> {
         let user = user.unwrap_or(by.user);
         if user != by.user && !by.is_manager {
@@ -39,7 +39,7 @@ impl PersonSpace {
         context: Context,
         user: UserId,
         by: UserId,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
     ) {
         // Erasing an unknown user ID must not add to the state.
         if self.person(user).is_some() || wallets.has_used_wallets(user) {

@@ -11,7 +11,7 @@ use super::messages::{
     Mail, MailKind, NAME_BYTES_MAX, Notice, PASSKEYS_MAX, Passkey, PersonSaved, Proof, Rejection,
     RolesSet, SESSIONS_MAX, Session, StaffRole,
 };
-use super::space::{PersonSpace, emit_changed, invalid, parse_language, parse_line, send_now};
+use super::space::{PersonDomain, emit_changed, invalid, parse_language, parse_line, send_now};
 use crate::accounts::handle::messages::{Release, STAFF_ID};
 use crate::ids::UserId;
 use crate::messages::{Context, write};
@@ -75,7 +75,7 @@ impl Account {
     }
 }
 
-impl PersonSpace {
+impl PersonDomain {
     pub(super) fn account(&self, user: UserId) -> Option<&Account> {
         self.person(user)?.account.as_deref()
     }

@@ -38,4 +38,4 @@ mod totp;
 pub use address::{parse_email, without_invisible};
 pub use backlog::{BACKLOG_BYTES_MAX, USER_BACKLOG_MAX};
 pub use messages::*;
-pub use space::{PersonSpace, check};
+pub use space::{PersonDomain, check};

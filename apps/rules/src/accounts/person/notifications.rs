@@ -7,7 +7,7 @@ use super::messages::{
     Addressee, BuyerName, Change, Mail, MailKind, MailOutcome, Mailed, Notification,
     NotificationAdded, PersonSaved, Push, SetPush, Subscription, TicketName, UNCONFIRMED_MAILS_MAX,
 };
-use super::space::{PersonSpace, has_guest_mail};
+use super::space::{PersonDomain, has_guest_mail};
 use super::state::{Browser, StoredUser};
 use crate::feature_level::{
     LEVEL_ACCOUNTS, LEVEL_CONSIGNMENT, LEVEL_REPAIRS, LEVEL_SALE_ARCHIVING,
@@ -51,7 +51,7 @@ fn record_outcome(context: Context, user: UserId, mail: &Mail, outcome: MailOutc
     }));
 }
 
-impl PersonSpace {
+impl PersonDomain {
     /// Drops the names on a user's tickets for an event that was archived. Those tickets can no longer be printed.
     pub(crate) fn drop_ticket_names(&mut self, context: Context, user: UserId, event_id: EventId) {
         if context.feature_level() >= LEVEL_SALE_ARCHIVING && self.person(user).is_some() {

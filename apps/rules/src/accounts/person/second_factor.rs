@@ -1,11 +1,11 @@
 //! The commands that check a second factor at login, and reset it.
 
 use super::messages::{Account, AccountPart, Change, FactorAttempt, Rejection, SecondFactorReset};
-use super::space::{PersonSpace, emit_changed};
+use super::space::{PersonDomain, emit_changed};
 use crate::ids::UserId;
 use crate::messages::Context;
 
-impl PersonSpace {
+impl PersonDomain {
     /// A rejection changes nothing but the count of wrong codes.
     pub(super) fn check_factor(
         &mut self,

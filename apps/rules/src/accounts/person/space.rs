@@ -14,21 +14,21 @@ use super::messages::{
     PersonSaved, Query, Rejection, SetPerson,
 };
 use super::state::{AccessCode, NewMail, StoredUser};
-use crate::accounts::gift::GiftSpace;
-use crate::accounts::handle::HandleSpace;
+use crate::accounts::gift::GiftDomain;
+use crate::accounts::handle::HandleDomain;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, bytes_in, restore_slot};
-use crate::desk::DeskSpace;
+use crate::desk::DeskDomain;
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
 use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Task, enqueue_job};
-use crate::payments::wallet::WalletSpace;
+use crate::payments::wallet::WalletDomain;
 
 /// All users of a partition.
 #[derive(Debug, Default)]
-pub struct PersonSpace {
+pub struct PersonDomain {
     pub(super) slots: SlotMap<Entities<UserId, Named<StoredUser>>>,
     pub(super) backlog: Backlog,
 }
@@ -124,7 +124,7 @@ fn is_language(text: &str) -> bool {
         && parts.all(is_part)
 }
 
-impl PersonSpace {
+impl PersonDomain {
     /// Applies a command.
     ///
     /// # Errors
@@ -134,9 +134,9 @@ impl PersonSpace {
         context: Context,
         by: Actor,
         command: Command,
-        desks: &mut DeskSpace,
-        gifts: &mut GiftSpace,
-        wallets: &mut WalletSpace,
+        desks: &mut DeskDomain,
+        gifts: &mut GiftDomain,
+        wallets: &mut WalletDomain,
     ) -> Result<PersonSaved, Rejection> {
         let old_address = self
             .person(by.user)
@@ -171,9 +171,9 @@ impl PersonSpace {
         context: Context,
         message: &PartitionMessage,
         notice: Notice,
-        desks: &mut DeskSpace,
-        gifts: &mut GiftSpace,
-        wallets: &mut WalletSpace,
+        desks: &mut DeskDomain,
+        gifts: &mut GiftDomain,
+        wallets: &mut WalletDomain,
     ) {
         let user = UserId(message.to);
         match notice {
@@ -193,7 +193,7 @@ impl PersonSpace {
         context: Context,
         by: Actor,
         command: Command,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
     ) -> Result<PersonSaved, Rejection> {
         match command {
             Command::Set(command) => self.set(context, by.user, command),
@@ -503,7 +503,12 @@ impl PersonSpace {
     }
 
     #[must_use]
-    pub(crate) fn query(&self, query: &Query, handles: &HandleSpace, gifts: &GiftSpace) -> Answer {
+    pub(crate) fn query(
+        &self,
+        query: &Query,
+        handles: &HandleDomain,
+        gifts: &GiftDomain,
+    ) -> Answer {
         match query {
             Query::Person { user, by } if *user != by.user && !by.is_manager => {
                 Answer::Forbidden {}
@@ -559,7 +564,7 @@ impl PersonSpace {
     }
 }
 
-impl Domain for PersonSpace {
+impl Domain for PersonDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(PeopleView {
             users: self.slots.clone(),

@@ -4,4 +4,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::SimilarSpace;
+pub use space::SimilarDomain;

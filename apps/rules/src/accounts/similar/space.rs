@@ -27,13 +27,13 @@ impl HasDeadline for Use {
 
 /// The users of details, by hash and user ID. An entry lasts as long as a mark does.
 #[derive(Debug, Default)]
-pub struct SimilarSpace {
+pub struct SimilarDomain {
     uses: DeadlineMap<Use>,
 }
 
-timed_domain!(SimilarSpace.uses);
+timed_domain!(SimilarDomain.uses);
 
-impl SimilarSpace {
+impl SimilarDomain {
     pub(crate) fn record(
         &mut self,
         context: Context,

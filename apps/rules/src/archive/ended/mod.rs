@@ -24,5 +24,5 @@ pub(crate) mod tombstones;
 
 pub use messages::*;
 pub(crate) use pack::{Pack, Spaces, SpacesRef};
-pub use space::ArchiveSpace;
+pub use space::ArchiveDomain;
 pub(crate) use state::Waiting;

@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{ArchiveRef, Kind, Rejection};
-use crate::auctions::auction::{self, AuctionSpace};
-use crate::auctions::saleroom::{self, SaleroomSpace};
-use crate::desk::{self, DeskSpace};
+use crate::auctions::auction::{self, AuctionDomain};
+use crate::auctions::saleroom::{self, SaleroomDomain};
+use crate::desk::{self, DeskDomain};
 use crate::domain::Domain;
 use crate::ids::{AuctionId, EventId, ItemId, UserId};
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::{self, OrderSpace};
+use crate::ticketing::order::{self, OrderDomain};
 use crate::ticketing::{box_office, waiting_room};
 
 /// The version of the encoding, its first field.
@@ -50,21 +50,21 @@ pub(crate) enum IndexedPack {
 
 /// The domains that contribute to packs.
 pub(crate) struct Spaces<'a> {
-    pub(crate) auctions: &'a mut AuctionSpace,
+    pub(crate) auctions: &'a mut AuctionDomain,
     pub(crate) sales: &'a mut OnSales,
-    pub(crate) orders: &'a mut OrderSpace,
-    pub(crate) saleroom: &'a mut SaleroomSpace,
-    pub(crate) desks: &'a mut DeskSpace,
+    pub(crate) orders: &'a mut OrderDomain,
+    pub(crate) saleroom: &'a mut SaleroomDomain,
+    pub(crate) desks: &'a mut DeskDomain,
 }
 
 /// Like [`Spaces`], for reading.
 #[derive(Clone, Copy)]
 pub(crate) struct SpacesRef<'a> {
-    pub(crate) auctions: &'a AuctionSpace,
+    pub(crate) auctions: &'a AuctionDomain,
     pub(crate) sales: &'a OnSales,
-    pub(crate) orders: &'a OrderSpace,
-    pub(crate) saleroom: &'a SaleroomSpace,
-    pub(crate) desks: &'a DeskSpace,
+    pub(crate) orders: &'a OrderDomain,
+    pub(crate) saleroom: &'a SaleroomDomain,
+    pub(crate) desks: &'a DeskDomain,
 }
 
 impl Spaces<'_> {

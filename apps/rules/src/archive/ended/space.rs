@@ -16,13 +16,13 @@ use super::preparation::{Eviction, Reload};
 use super::state::{ArchiveSlot, Round, Tombstone, Unfinished, Waiting};
 use super::tombstones::{ArchiveView, Tombstones};
 use crate::archive::pack_id;
-use crate::auctions::auction::AuctionSpace;
-use crate::auctions::saleroom::SaleroomSpace;
+use crate::auctions::auction::AuctionDomain;
+use crate::auctions::saleroom::SaleroomDomain;
 use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::named::Named;
 use crate::common::slots::{SlotsView, remove_and_free, restore_slot};
 use crate::common::weight::logical_size;
-use crate::desk::DeskSpace;
+use crate::desk::DeskDomain;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::feature_level::{LEVEL_BUDGETS, LEVEL_SALE_ARCHIVING};
@@ -30,7 +30,7 @@ use crate::ids::{Actor, EventId, ItemId};
 use crate::messages::{Context, Record};
 use crate::moment::Moment;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::order::OrderDomain;
 use crate::ticketing::show::model::KEEP_YEARS_DEFAULT;
 
 /// A page of ended entities ends with the slot that brings it to this size.
@@ -71,7 +71,7 @@ fn check_room(context: Context, kind: Kind) -> Result<(), Rejection> {
 ///
 /// Invariants: `due` has every round, `wanted` every entity with queued input, and `expiries` the expiries of all slots.
 #[derive(Debug, Default)]
-pub struct ArchiveSpace {
+pub struct ArchiveDomain {
     slots: SlotMap<Named<ArchiveSlot>>,
     tombstones: Tombstones,
     due: Deadlines<Uuid>,
@@ -84,9 +84,9 @@ pub struct ArchiveSpace {
     reload: Option<Arc<Reload>>,
 }
 
-scheduled_by!(ArchiveSpace.due);
+scheduled_by!(ArchiveDomain.due);
 
-impl ArchiveSpace {
+impl ArchiveDomain {
     /// Frees a slot that holds nothing beside its tombstones.
     fn free_if_idle(&mut self, slot: Slot) {
         let is_idle = |Named(state): &Named<ArchiveSlot>| {
@@ -214,11 +214,11 @@ impl ArchiveSpace {
         context: Context,
         by: Actor,
         command: Command,
-        auctions: &mut AuctionSpace,
+        auctions: &mut AuctionDomain,
         sales: &mut OnSales,
-        orders: &mut OrderSpace,
-        saleroom: &mut SaleroomSpace,
-        desks: &mut DeskSpace,
+        orders: &mut OrderDomain,
+        saleroom: &mut SaleroomDomain,
+        desks: &mut DeskDomain,
     ) -> Result<Done, Rejection> {
         if !by.is_manager {
             return Err(Rejection::Forbidden);
@@ -392,7 +392,7 @@ impl ArchiveSpace {
     }
 
     /// Sends the next batch of messages that remove or restore buyers' copies of their orders.
-    pub(crate) fn fire_next(&mut self, context: Context, orders: &mut OrderSpace) {
+    pub(crate) fn fire_next(&mut self, context: Context, orders: &mut OrderDomain) {
         let Some(&(_, entity)) = self.due.first() else {
             return;
         };
@@ -402,7 +402,7 @@ impl ArchiveSpace {
                 round if !context.may_request() => round,
                 Some(Round::Leaving(mut buyers)) => {
                     let batch = buyers.split_off(buyers.len().saturating_sub(BUYERS_PER_BATCH));
-                    OrderSpace::recall_copies(context, event_id, &batch);
+                    OrderDomain::recall_copies(context, event_id, &batch);
                     (!buyers.is_empty()).then_some(Round::Leaving(buyers))
                 }
                 Some(Round::Returning(first)) => orders
@@ -417,11 +417,11 @@ impl ArchiveSpace {
     pub(crate) fn query(
         &self,
         query: &Query,
-        auctions: &AuctionSpace,
+        auctions: &AuctionDomain,
         sales: &OnSales,
-        orders: &OrderSpace,
-        saleroom: &SaleroomSpace,
-        desks: &DeskSpace,
+        orders: &OrderDomain,
+        saleroom: &SaleroomDomain,
+        desks: &DeskDomain,
     ) -> Answer {
         let view = SpacesRef {
             auctions,
@@ -525,7 +525,7 @@ impl ArchiveSpace {
     }
 }
 
-impl Domain for ArchiveSpace {
+impl Domain for ArchiveDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(ArchiveView {
             slots: self.slots.clone(),

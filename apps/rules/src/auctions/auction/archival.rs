@@ -6,7 +6,7 @@ use grid_core::{Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::bidder_index::LaterBids;
-use super::space::AuctionSpace;
+use super::space::AuctionDomain;
 use super::state::{Auction, Item};
 use crate::common::slots::remove_and_free;
 use crate::ids::{AuctionId, ItemId, UserId};
@@ -42,7 +42,7 @@ impl Packed {
     }
 }
 
-impl AuctionSpace {
+impl AuctionDomain {
     /// The auctions of a slot that are over and were planned to end by `cutoff`. The time of an early close is not stored.
     pub(crate) fn ended_in(
         &self,

@@ -3,7 +3,7 @@
 use grid_core::Timestamp;
 
 use super::messages::{Outcome, Status};
-use super::space::AuctionSpace;
+use super::space::AuctionDomain;
 use crate::ids::{AuctionId, UserId};
 use crate::money::Money;
 
@@ -18,7 +18,7 @@ pub(crate) struct BidderStatus {
     pub(crate) has_won: bool,
 }
 
-impl AuctionSpace {
+impl AuctionDomain {
     pub(crate) fn leader(&self, auction_id: AuctionId) -> Option<UserId> {
         let auction = self.auction(auction_id)?;
         auction.bidder(auction.leading_bid()?.alias)

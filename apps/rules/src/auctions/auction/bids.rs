@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use grid_core::Timestamp;
 
 use super::messages::{BIDS_MAX, Change, Outcome, Rejection, Reply, Status, WithdrawalPolicy};
-use super::space::AuctionSpace;
+use super::space::AuctionDomain;
 use super::state::{Auction, Bid, auction_mut};
 use crate::ids::{Actor, AuctionId, BidId, UserId};
 use crate::messages::Context;
@@ -53,7 +53,7 @@ impl Auction {
     }
 }
 
-impl AuctionSpace {
+impl AuctionDomain {
     /// The titles of the auctions that a user can still win, and of those won that `awaits_invoice`, given their end.
     pub(crate) fn titles_binding(
         &self,

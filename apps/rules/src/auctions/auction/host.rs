@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use grid_core::Slot;
 
-use super::space::AuctionSpace;
+use super::space::AuctionDomain;
 use super::state::auction_mut;
 use crate::host::messages::Rejection;
 use crate::ids::{AuctionId, ItemId, UserId};
 use crate::messages::Context;
 
-impl AuctionSpace {
+impl AuctionDomain {
     /// Returns the previous host and the item. The item changes owner too, so that the new host can offer it again.
     pub(crate) fn set_host(
         &mut self,

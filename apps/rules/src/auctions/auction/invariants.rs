@@ -4,11 +4,11 @@ use grid_core::Slot;
 
 use super::index::AuctionIndex;
 use super::messages::{Status, WithdrawalPolicy};
-use super::space::AuctionSpace;
+use super::space::AuctionDomain;
 use super::state::Auction;
 use super::{BIDS_MAX, increment};
 
-impl AuctionSpace {
+impl AuctionDomain {
     /// Returns the first violated invariant as the error.
     pub(super) fn check(&self) -> Result<(), String> {
         let mut recounted = AuctionIndex::default();

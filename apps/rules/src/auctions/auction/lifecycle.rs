@@ -5,7 +5,7 @@ use std::sync::Arc;
 use grid_core::{CowVec, Slot, Timestamp};
 
 use super::messages::{Change, NewAuction, NewItem, Outcome, Rejection, Reply, Status};
-use super::space::AuctionSpace;
+use super::space::AuctionDomain;
 use super::state::{Auction, Item, auction_mut};
 use super::terms;
 use crate::common::outage;
@@ -13,7 +13,7 @@ use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, AuctionId, UserId};
 use crate::messages::Context;
 
-impl AuctionSpace {
+impl AuctionDomain {
     pub(super) fn create_item(
         &mut self,
         context: Context,

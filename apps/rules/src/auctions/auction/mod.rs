@@ -39,4 +39,4 @@ pub(crate) use archival::{Indexed, Packed};
 pub(crate) use bidder_status::BidderStatus;
 pub use details::Details;
 pub use messages::*;
-pub use space::AuctionSpace;
+pub use space::AuctionDomain;

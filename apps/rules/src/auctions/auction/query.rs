@@ -7,7 +7,7 @@ use super::index::AuctionIndex;
 use super::messages::{
     Answer, AuctionView, BidView, ItemChoice, ItemView, NewAuction, OwnBidView, Query, Status,
 };
-use super::space::AuctionSpace;
+use super::space::AuctionDomain;
 use super::state::{Auction, Bid, Item};
 use crate::common::part::read_part;
 use crate::common::signatures::SearchTerm;
@@ -21,7 +21,7 @@ struct ListFilter<'a> {
     text: Option<&'a str>,
 }
 
-impl AuctionSpace {
+impl AuctionDomain {
     /// Answers a query, or a part of it: see [`grid_core::Space::query_part`].
     #[must_use]
     pub fn query(&self, query: &Query, before: Option<Part<Answer>>) -> Part<Answer> {

@@ -19,14 +19,14 @@ use crate::messages::Context;
 ///
 /// Invariant: the index equals one rebuilt from the slots.
 #[derive(Debug, Default)]
-pub struct AuctionSpace {
+pub struct AuctionDomain {
     pub(super) slots: SlotMap<AuctionSlot>,
     pub(super) index: AuctionIndex,
 }
 
-scheduled_by!(AuctionSpace.index.deadlines);
+scheduled_by!(AuctionDomain.index.deadlines);
 
-impl AuctionSpace {
+impl AuctionDomain {
     /// Applies one command.
     ///
     /// # Errors
@@ -94,7 +94,7 @@ impl AuctionSpace {
     }
 }
 
-impl Domain for AuctionSpace {
+impl Domain for AuctionDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

@@ -15,4 +15,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::ReputationSpace;
+pub use space::ReputationDomain;

@@ -45,15 +45,15 @@ impl HasDeadline for Mark {
 
 /// All marks of a partition.
 #[derive(Debug, Default)]
-pub struct ReputationSpace {
+pub struct ReputationDomain {
     marks: DeadlineMap<Mark>,
     /// Derived: see [`Mark::objection_key`].
     open_objections: BTreeSet<(Moment, Key)>,
 }
 
-scheduled_by!(ReputationSpace.marks.due);
+scheduled_by!(ReputationDomain.marks.due);
 
-impl ReputationSpace {
+impl ReputationDomain {
     /// Records an objection or its decision, and returns the mark.
     ///
     /// # Errors
@@ -246,7 +246,7 @@ impl ReputationSpace {
     }
 }
 
-impl Domain for ReputationSpace {
+impl Domain for ReputationDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         self.marks.view()
     }

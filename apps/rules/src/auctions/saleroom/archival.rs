@@ -11,7 +11,7 @@ use super::accounts::{Charge, ChargeStage, Consignor, RefundStage, Review};
 use super::answers::PageBudget;
 use super::consignors::payable;
 use super::messages::{DepositState, InvoiceState, OwnSale, SaleHead, SaleStage};
-use super::space::SaleroomSpace;
+use super::space::SaleroomDomain;
 use super::state::{Sale, Timer};
 use super::words::{extra_words_of_lot, folded};
 use crate::archive::ended::messages::Rejection;
@@ -178,7 +178,7 @@ impl Packed {
     }
 }
 
-impl SaleroomSpace {
+impl SaleroomDomain {
     /// The pack IDs of a slot's sales that had ended by the time `by`. A discarded draft counts at any age, because no user can see it.
     pub(crate) fn ended_in(&self, slot: Slot, by: Timestamp) -> impl Iterator<Item = Uuid> {
         let sales = self.slots.get(slot).into_iter().flatten();

@@ -6,7 +6,7 @@
 use uuid::Uuid;
 
 use super::messages::{Command, Done, Rejection};
-use super::space::SaleroomSpace;
+use super::space::SaleroomDomain;
 use super::state::Sale;
 use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, UserId};
@@ -70,7 +70,7 @@ impl Sale {
 }
 
 /// For managers' commands of other domains that affect a sale.
-impl SaleroomSpace {
+impl SaleroomDomain {
     pub(crate) fn has_paddle(&self, sale_id: Uuid, user: UserId) -> bool {
         self.sale(sale_id)
             .is_some_and(|sale| sale.paddles.contains_key(&user))

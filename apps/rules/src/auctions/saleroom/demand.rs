@@ -4,10 +4,10 @@ use grid_core::Demand;
 use uuid::Uuid;
 
 use super::messages::SaleStage;
-use super::space::SaleroomSpace;
+use super::space::SaleroomDomain;
 use super::state::Sale;
 
-impl SaleroomSpace {
+impl SaleroomDomain {
     /// Visits every sale that has not ended. Each registered bidder counts as one user.
     pub(crate) fn visit_demand(&self, visit: &mut dyn FnMut(Demand)) {
         let sales = self.sales_from(Uuid::nil());

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::conflicts::STAFF_HISTORY_MAX;
 use super::lot_state::PROMOTER;
 use super::messages::DepositState;
-use super::space::SaleroomSpace;
+use super::space::SaleroomDomain;
 use super::state::Sale;
 use crate::host::messages::Rejection;
 use crate::ids::UserId;
@@ -17,7 +17,7 @@ use crate::messages::Context;
 /// The work of recording one lot's seller, in steps.
 const LOT_STEPS: u64 = 16;
 
-impl SaleroomSpace {
+impl SaleroomDomain {
     /// Returns the previous host.
     pub(crate) fn set_host(
         &mut self,

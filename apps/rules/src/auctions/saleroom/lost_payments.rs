@@ -1,13 +1,13 @@
 //! Compares a sale's payments and refunds with those of the period that a restore has lost.
 
 use super::accounts::ChargeStage;
-use super::space::SaleroomSpace;
+use super::space::SaleroomDomain;
 use super::state::Sale;
 use crate::messages::Context;
 use crate::payments::payment::{Task, TaskResult};
 use crate::payments::reconciliation::messages::{ItemState, ProviderRecord, RecordKind};
 
-impl SaleroomSpace {
+impl SaleroomDomain {
     /// `None` if the record's entity is no sale in memory.
     pub(crate) fn book_lost(
         &mut self,

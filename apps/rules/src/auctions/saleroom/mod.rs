@@ -83,4 +83,4 @@ pub(crate) use archival::{Indexed, Packed};
 pub use checks::{consignor as check_consignor, lot as check_lot};
 pub use messages::*;
 pub use search::Search;
-pub use space::SaleroomSpace;
+pub use space::SaleroomDomain;

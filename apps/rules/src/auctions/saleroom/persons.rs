@@ -6,7 +6,7 @@ use super::checks::require;
 use super::messages::{
     Correction, CorrectionKind, PartInSale, Rejection, SharedDetail, SimilarAccount,
 };
-use super::space::SaleroomSpace;
+use super::space::SaleroomDomain;
 use super::state::Sale;
 use crate::feature_level::LEVEL_PERSONS;
 use crate::ids::UserId;
@@ -30,7 +30,7 @@ fn mailbox(address: &str) -> String {
     }
 }
 
-impl SaleroomSpace {
+impl SaleroomDomain {
     /// Changes the `erased_by` of a user's paddles from one value to another.
     pub(crate) fn mark_erased(&mut self, user: UserId, (from, to): (Option<Uuid>, Option<Uuid>)) {
         let paddle_in = |sale: &Sale| {

@@ -10,7 +10,7 @@ use super::messages::{
 };
 use super::state::Sale;
 use super::words::{SearchWord, folded, label_in};
-use crate::auctions::auction::{self, AuctionSpace, AuctionView, Outcome, Status};
+use crate::auctions::auction::{self, AuctionDomain, AuctionView, Outcome, Status};
 use crate::ids::AuctionId;
 use crate::moment::Moment;
 use crate::money::Money;
@@ -265,7 +265,7 @@ impl<'a> Search<'a> {
     /// Searches a batch of single auctions. Returns where to continue.
     pub(super) fn search_auctions(
         &mut self,
-        auctions: &AuctionSpace,
+        auctions: &AuctionDomain,
         after: Option<AuctionId>,
     ) -> Option<SearchCursor> {
         let status = Some(if self.request.ended {

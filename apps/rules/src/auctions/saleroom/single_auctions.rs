@@ -8,13 +8,13 @@ use super::messages::{
     TaxRule, Taxes,
 };
 use super::state::Sale;
-use crate::auctions::auction::{self, AuctionSpace, AuctionView, Outcome};
+use crate::auctions::auction::{self, AuctionDomain, AuctionView, Outcome};
 use crate::feature_level::LEVEL_ACCESS_CONTROL;
 use crate::ids::{Actor, AuctionId};
 use crate::messages::Context;
 use crate::money::Money;
 
-fn auction(auctions: &AuctionSpace, auction_id: AuctionId) -> Option<Box<AuctionView>> {
+fn auction(auctions: &AuctionDomain, auction_id: AuctionId) -> Option<Box<AuctionView>> {
     match auctions
         .query(&auction::Query::Auction { auction_id }, None)
         .answer
@@ -28,7 +28,7 @@ pub(super) fn sale_from_auction(
     context: Context,
     by: Actor,
     request: InvoiceAuction,
-    auctions: &AuctionSpace,
+    auctions: &AuctionDomain,
 ) -> Result<Sale, Rejection> {
     let auction = auction(auctions, request.auction_id);
     let auction = auction.ok_or_else(|| Rejection::NotFound("auction".to_owned()))?;

@@ -21,7 +21,7 @@ use super::search::Search;
 use super::single_auctions;
 use super::state::Sale;
 use super::words::extra_words_of_lot;
-use crate::auctions::auction::AuctionSpace;
+use crate::auctions::auction::AuctionDomain;
 use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, ids_in, restore_slot};
@@ -35,7 +35,7 @@ use crate::payments::payment::{Task, TaskResult};
 
 /// All sales of a partition.
 #[derive(Debug, Default)]
-pub struct SaleroomSpace {
+pub struct SaleroomDomain {
     pub(super) slots: SlotMap<Entities<Uuid, Named<Sale>>>,
     /// Derived: the IDs of all sales, for lists.
     pub(super) ids: BTreeSet<Uuid>,
@@ -60,9 +60,9 @@ fn invoice(sale: &Sale, number: u32) -> Done {
     Done::Invoice(InvoiceStatus { number, state })
 }
 
-scheduled_by!(SaleroomSpace.due);
+scheduled_by!(SaleroomDomain.due);
 
-impl SaleroomSpace {
+impl SaleroomDomain {
     pub(super) fn sale(&self, sale_id: Uuid) -> Option<&Sale> {
         self.slots
             .get(Slot::of(sale_id))?
@@ -128,7 +128,7 @@ impl SaleroomSpace {
         context: Context,
         by: Actor,
         command: Command,
-        auctions: &mut AuctionSpace,
+        auctions: &mut AuctionDomain,
     ) -> Result<Done, Rejection> {
         let sale_id = command.entity(by.user);
         match command {
@@ -226,14 +226,14 @@ impl SaleroomSpace {
         }
     }
 
-    pub(crate) fn query(&self, query: &Query, auctions: &AuctionSpace) -> Answer {
+    pub(crate) fn query(&self, query: &Query, auctions: &AuctionDomain) -> Answer {
         self.answer(query, auctions).unwrap_or_else(Answer::Refused)
     }
 
     fn answer(
         &self,
         Query { by, wanted }: &Query,
-        auctions: &AuctionSpace,
+        auctions: &AuctionDomain,
     ) -> Result<Answer, Rejection> {
         match wanted {
             // All subscribers of a sale start from the same snapshot.
@@ -490,7 +490,7 @@ impl Sale {
     }
 }
 
-impl Domain for SaleroomSpace {
+impl Domain for SaleroomDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

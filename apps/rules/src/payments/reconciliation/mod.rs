@@ -11,4 +11,4 @@ pub(crate) mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::ReconciliationSpace;
+pub use space::ReconciliationDomain;

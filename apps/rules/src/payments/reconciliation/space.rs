@@ -11,16 +11,16 @@ use super::messages::{
     Answer, Command, Done, Item, ItemKey, ItemState, LATE_PAYMENTS_MS, Outgoing, PERIOD_MARGIN_MS,
     PROGRESS_ID, Progress, ProviderRecord, Query, RecordKind, Rejection, Resolution,
 };
-use crate::auctions::saleroom::SaleroomSpace;
+use crate::auctions::saleroom::SaleroomDomain;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotState, SlotsView, restore_slot};
 use crate::domain::Domain;
 use crate::feature_level::LEVEL_OUTAGES;
 use crate::ids::{Actor, EventId};
 use crate::messages::Context;
-use crate::payments::wallet::WalletSpace;
+use crate::payments::wallet::WalletDomain;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::order::OrderDomain;
 
 /// In one partition. An item has a fixed size, apart from its bounded reference and set-offs.
 const ITEMS_MAX: usize = 1_000_000;
@@ -51,7 +51,7 @@ impl SlotState for StoredSlot {
 
 /// A partition's part of the reconciliation. Empty unless the grid was restored.
 #[derive(Debug, Default)]
-pub struct ReconciliationSpace {
+pub struct ReconciliationDomain {
     slots: SlotMap<StoredSlot>,
     /// Both counts are derived.
     item_count: usize,
@@ -62,10 +62,10 @@ pub struct ReconciliationSpace {
 struct Payees<'a> {
     /// Its `state_at` is the start of the first lost period that is not reconciled.
     restore: Restore,
-    wallets: &'a mut WalletSpace,
+    wallets: &'a mut WalletDomain,
     sales: &'a mut OnSales,
-    orders: &'a mut OrderSpace,
-    saleroom: &'a mut SaleroomSpace,
+    orders: &'a mut OrderDomain,
+    saleroom: &'a mut SaleroomDomain,
 }
 
 impl Payees<'_> {
@@ -94,7 +94,7 @@ impl Payees<'_> {
     }
 }
 
-impl ReconciliationSpace {
+impl ReconciliationDomain {
     #[expect(
         clippy::too_many_arguments,
         reason = "the table of domains passes each domain singly"
@@ -104,10 +104,10 @@ impl ReconciliationSpace {
         context: Context,
         _: Actor,
         command: Command,
-        wallets: &mut WalletSpace,
+        wallets: &mut WalletDomain,
         sales: &mut OnSales,
-        orders: &mut OrderSpace,
-        saleroom: &mut SaleroomSpace,
+        orders: &mut OrderDomain,
+        saleroom: &mut SaleroomDomain,
     ) -> Result<Done, Rejection> {
         let Some(mut restore) = context.restore().filter(|restore| !restore.is_staging) else {
             return Ok(Done::NotRestored {});
@@ -420,7 +420,7 @@ fn is_open_outflow(item: &Item) -> bool {
     item.state.is_open() && matches!(item.record.kind, RecordKind::Refund | RecordKind::Payout)
 }
 
-impl Domain for ReconciliationSpace {
+impl Domain for ReconciliationDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

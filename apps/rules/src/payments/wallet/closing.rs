@@ -5,7 +5,7 @@
 
 use super::books::Account::{Available, Bank};
 use super::messages::{Change, Done, Moved, Movement, RecordWithdrawal, Rejection, WalletOwner};
-use super::space::{Booking, WalletSpace, check_amount, invalid};
+use super::space::{Booking, WalletDomain, check_amount, invalid};
 use super::state::{RecordedWithdrawal, Wallet};
 use crate::feature_level::{LEVEL_PERSONS, LEVEL_RECOVERY};
 use crate::ids::UserId;
@@ -28,7 +28,7 @@ impl Wallet {
     }
 }
 
-impl WalletSpace {
+impl WalletDomain {
     pub(crate) fn is_erased(&self, user: UserId) -> bool {
         self.find_person(user)
             .is_some_and(|person| person.is_erased == Some(true))

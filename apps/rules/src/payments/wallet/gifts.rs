@@ -4,12 +4,12 @@ use uuid::Uuid;
 
 use super::books::Account;
 use super::messages::{Movement, Notice, Rejection};
-use super::space::{Booking, WalletSpace, check_amount};
+use super::space::{Booking, WalletDomain, check_amount};
 use crate::ids::UserId;
 use crate::messages::{Context, write};
 use crate::money::Money;
 
-impl WalletSpace {
+impl WalletDomain {
     /// Sets money aside for a gift. A rejection changes nothing.
     pub(crate) fn hold_gift(
         &mut self,

@@ -3,7 +3,7 @@
 use super::books::Account;
 use super::messages::{Movement, PaymentStage};
 use super::payments::close;
-use super::space::{Booking, WalletSpace};
+use super::space::{Booking, WalletDomain};
 use super::state::Wallet;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -15,7 +15,7 @@ use crate::payments::reconciliation::messages::{
 /// How far a provider's clock may be ahead of the grid's.
 const CLOCK_AHEAD_MS_MAX: u64 = 5_000;
 
-impl WalletSpace {
+impl WalletDomain {
     /// `None` if no wallet matches the record.
     pub(crate) fn book_lost(
         &mut self,

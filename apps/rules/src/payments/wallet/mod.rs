@@ -33,4 +33,4 @@ mod tickets;
 pub use books::{Account, Books};
 pub use exchange::{RATE_MAX, RATE_SCALE, Rate};
 pub use messages::*;
-pub use space::WalletSpace;
+pub use space::WalletDomain;

@@ -18,7 +18,7 @@ use super::messages::{
     Change, Done, Movement, PAYMENTS_KEPT_MAX, PAYMENTS_OPEN_MAX, Payment, PaymentChanged,
     PaymentDetail, PaymentStage, Rejection, TOP_UP_TTL_MS, TopUp, Withdraw,
 };
-use super::space::{Booking, WalletSpace, check_amount, invalid};
+use super::space::{Booking, WalletDomain, check_amount, invalid};
 use super::state::StoredPayment;
 use crate::feature_level::{LEVEL_ORDER_TERMS, LEVEL_PAYMENT_TRACKING};
 use crate::ids::UserId;
@@ -26,7 +26,7 @@ use crate::messages::{self, Context};
 use crate::money::Money;
 use crate::payments::payment::{Task, TaskResult};
 
-impl WalletSpace {
+impl WalletDomain {
     pub(super) fn top_up(
         &mut self,
         context: Context,

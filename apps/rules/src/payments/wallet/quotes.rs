@@ -4,13 +4,13 @@ use uuid::Uuid;
 
 use super::books::Account;
 use super::messages::{Done, Moved, Movement, QUOTE_TTL_MS, QUOTES_MAX, Quote, Quoted, Rejection};
-use super::space::{Booking, WalletSpace, check_amount, invalid};
+use super::space::{Booking, WalletDomain, check_amount, invalid};
 use super::state::{StoredPayment, StoredQuote};
 use crate::feature_level::LEVEL_PAYMENT_TRACKING;
 use crate::ids::UserId;
 use crate::messages::Context;
 
-impl WalletSpace {
+impl WalletDomain {
     pub(super) fn quote(
         &mut self,
         context: Context,

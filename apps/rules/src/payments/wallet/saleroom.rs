@@ -12,14 +12,14 @@ use grid_core::PartitionMessage;
 
 use super::books::Account::{self, Available, Escrow, Held, Owed};
 use super::messages::{DEPOSITS_MAX, Movement, SaleMoney};
-use super::space::{Booking, WalletSpace};
+use super::space::{Booking, WalletDomain};
 use crate::auctions::saleroom::messages::Notice;
 use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
 use crate::messages::{Context, answer};
 use crate::money::Money;
 
-impl WalletSpace {
+impl WalletDomain {
     pub(crate) fn on_sale_message(
         &mut self,
         context: Context,

@@ -23,7 +23,7 @@ use crate::money::{AMOUNT_MINOR_MAX, Currency, Money};
 
 /// All wallets of a partition, each in its user's slot.
 #[derive(Debug, Default)]
-pub struct WalletSpace {
+pub struct WalletDomain {
     pub(super) slots: SlotMap<WalletSlot>,
 }
 
@@ -69,7 +69,7 @@ pub(super) fn check_amount(field: &str, money: Money) -> Result<(), Rejection> {
     }
 }
 
-impl WalletSpace {
+impl WalletDomain {
     /// Applies a command. A rejection changes nothing.
     pub(crate) fn apply(
         &mut self,
@@ -339,7 +339,7 @@ impl WalletSpace {
     }
 }
 
-impl Domain for WalletSpace {
+impl Domain for WalletDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

@@ -14,14 +14,14 @@ use uuid::Uuid;
 
 use super::books::Account;
 use super::messages::{Movement, ORDERS_RESERVED_MAX};
-use super::space::{Booking, WalletSpace, check_amount};
+use super::space::{Booking, WalletDomain, check_amount};
 use super::state::Reserved;
 use crate::ids::{HoldId, UserId};
 use crate::messages::{Context, answer};
 use crate::money::Money;
 use crate::ticketing::order::messages::WalletNotice;
 
-impl WalletSpace {
+impl WalletDomain {
     /// Sets money aside for an order, if there is enough.
     pub(super) fn reserve(
         &mut self,

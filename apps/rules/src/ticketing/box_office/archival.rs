@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::index::EventIndex;
 use super::messages::SeatUse;
 use super::places::HallSeat;
-use super::space::BoxOfficeSpace;
+use super::space::BoxOfficeDomain;
 use super::state::Event;
 use crate::common::slots::take_entity;
 use crate::ids::{EventId, UserId};
@@ -59,7 +59,7 @@ impl Packed {
     }
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// The events of a slot, with their start times.
     pub(crate) fn start_times_in(&self, slot: Slot) -> impl Iterator<Item = (EventId, Timestamp)> {
         let events = self.slots.get(slot).into_iter().flatten();

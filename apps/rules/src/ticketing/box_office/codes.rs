@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 use super::index::EventIndex;
 use super::messages::Rejection;
 use super::sizes::settings_bytes;
-use super::space::{BoxOfficeSpace, EventWriter};
+use super::space::{BoxOfficeDomain, EventWriter};
 use super::state::Event;
 use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::fold_code;
@@ -135,7 +135,7 @@ impl Event {
     }
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     pub(crate) fn code_uses(&self, event_id: EventId) -> Vec<CodeUse> {
         let Some((event, index)) = self.event(event_id) else {
             return Vec::new();

@@ -10,7 +10,7 @@ use super::layout::Layout;
 use super::messages::{Change, NewEvent, Rejection, SeatIndex, SeatUse};
 use super::seat::{Occupancy, Seat};
 use super::sizes::{SEAT_STEPS, settings_bytes};
-use super::space::{BoxOfficeSpace, EventWriter};
+use super::space::{BoxOfficeDomain, EventWriter};
 use super::state::Event;
 use super::terms::{check_hall_bytes, check_tables, check_terms};
 use crate::feature_level::LEVEL_BUDGETS;
@@ -29,7 +29,7 @@ pub(crate) struct HallDraft {
     pub(crate) effect: HallEffect,
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// An event's terms and settings.
     pub(crate) fn settings(&self, event_id: EventId) -> Option<(&NewEvent, &ShowSettings)> {
         self.event(event_id)

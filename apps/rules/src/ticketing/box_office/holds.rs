@@ -12,7 +12,7 @@ use super::messages::{
 };
 use super::pricing::Pricing;
 use super::seat::{Occupancy, Seat};
-use super::space::BoxOfficeSpace;
+use super::space::BoxOfficeDomain;
 use super::state::{Event, Hold};
 use crate::feature_level::LEVEL_HALLS;
 use crate::ids::{EventId, HoldId, UserId};
@@ -27,7 +27,7 @@ pub(super) enum Requester {
     Organiser,
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// Chooses and holds seats in one step, so that no other buyer can take them in between.
     pub(super) fn hold_requested(
         &mut self,

@@ -9,12 +9,12 @@ use super::index::EventIndex;
 use super::messages::SeatUse;
 use super::pricing::COUNTER_REFERENCE;
 use super::seat::Seat;
-use super::space::BoxOfficeSpace;
+use super::space::BoxOfficeDomain;
 use super::state::{EXPIRED_HOLDS_KEPT, Event};
 use crate::common::deadlines::Deadlines;
 use crate::common::signatures::SignatureFile;
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// Checks every invariant of the box office.
     pub(super) fn check(&self) -> Result<(), String> {
         let mut listed = SignatureFile::default();

@@ -5,7 +5,7 @@
 use grid_core::Timestamp;
 
 use super::extras::Extras;
-use super::space::{BoxOfficeSpace, EventWriter};
+use super::space::{BoxOfficeDomain, EventWriter};
 use super::state::Event;
 use crate::common::weight::logical_size;
 use crate::feature_level::LEVEL_REPAIRS;
@@ -42,7 +42,7 @@ impl Event {
     }
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     fn extras(&self, event_id: EventId) -> Option<&Extras> {
         self.event(event_id)?.0.head.extras.as_deref()
     }

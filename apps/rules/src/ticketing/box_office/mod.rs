@@ -70,7 +70,7 @@ pub(crate) use hall_work::{CapturedHall, HallWork, NewHall};
 pub use messages::*;
 pub use places::{HallSeat, seat_count};
 pub use sizes::HALL_BYTES_MAX;
-pub use space::{BoxOfficeSpace, OnSaleStatus};
+pub use space::{BoxOfficeDomain, OnSaleStatus};
 pub use state::EXPIRED_HOLDS_KEPT;
 pub use totals::SaleTotals;
 

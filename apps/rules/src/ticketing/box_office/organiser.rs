@@ -15,7 +15,7 @@ use super::query::hold_view;
 use super::returns::ValidTicket;
 use super::sale::find_open;
 use super::seat::Occupancy;
-use super::space::{BoxOfficeSpace, EventWriter};
+use super::space::{BoxOfficeDomain, EventWriter};
 use crate::feature_level::{LEVEL_HALLS, LEVEL_ORDER_TERMS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
@@ -42,7 +42,7 @@ pub(crate) enum Occupant {
     Tickets(Vec<ValidTicket>),
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// Quotes seats for a counter sale.
     pub(crate) fn offer(
         &self,

@@ -10,7 +10,7 @@ use super::messages::{
     SeatIndex, SeatStates, SectionCount, SoldSeat, TicketRow, TicketView,
 };
 use super::seat::Occupancy;
-use super::space::BoxOfficeSpace;
+use super::space::BoxOfficeDomain;
 use super::state::{Event, Hold, Sale};
 use crate::common::part::read_part;
 use crate::common::signatures::SearchTerm;
@@ -35,7 +35,7 @@ fn seat_after(looked_upto: Option<u128>) -> Option<SeatIndex> {
     looked_upto.and_then(|key| SeatIndex::try_from(key).ok())
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// Runs a query, or one part of it: see [`grid_core::Space::query_part`].
     #[must_use]
     pub fn query(&self, query: &Query, before: Option<Part<Answer>>) -> Part<Answer> {

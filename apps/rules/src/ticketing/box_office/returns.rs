@@ -16,7 +16,7 @@ use super::pricing::Pricing;
 use super::query::hold_view;
 use super::sale::find_open;
 use super::seat::{Occupancy, Seat};
-use super::space::{BoxOfficeSpace, EventWriter};
+use super::space::{BoxOfficeDomain, EventWriter};
 use super::state::{Hold, Sale};
 use crate::feature_level::{LEVEL_ORDER_TERMS, LEVEL_TICKET_DELIVERY};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
@@ -45,7 +45,7 @@ pub(crate) struct PaidSale {
     pub(crate) tickets: Vec<(TicketId, String)>,
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// All confirmed holds of an event that have valid tickets.
     pub(crate) fn paid_sales(&self, event_id: EventId) -> Vec<PaidSale> {
         let Some((event, index)) = self.event(event_id) else {

@@ -17,13 +17,13 @@ use super::messages::{
 use super::pricing::Pricing;
 use super::query::sale_view;
 use super::seat::{Occupancy, Seat};
-use super::space::{BoxOfficeSpace, EventWriter};
+use super::space::{BoxOfficeDomain, EventWriter};
 use super::state::{Event, Hold, Sale, SoldTicket};
 use crate::feature_level::{LEVEL_IDEMPOTENT_CONFIRM, LEVEL_ORDER_TERMS, LEVEL_RECOVERY};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// The buyer of an open, confirmed or expired hold.
     pub(crate) fn buyer_of(&self, event_id: EventId, hold_id: HoldId) -> Option<UserId> {
         let (event, index) = self.event(event_id)?;

@@ -28,7 +28,7 @@ use crate::ticketing::show::schedule::Opening;
 /// Invariants: every event has an index, equal to a fresh one; `expiries` has every open hold, and `invoice_erasures` the
 /// deadline of every event that has one.
 #[derive(Debug, Default)]
-pub struct BoxOfficeSpace {
+pub struct BoxOfficeDomain {
     pub(super) slots: SlotMap<BoxOfficeSlot>,
     pub(super) indexes: FixedHashMap<EventId, EventIndex>,
     /// A text search index over all events, in ID order.
@@ -75,9 +75,9 @@ pub(super) struct EventWriter<'a> {
     pub(super) expiries: &'a mut Expiries,
 }
 
-scheduled_by!(BoxOfficeSpace.expiries);
+scheduled_by!(BoxOfficeDomain.expiries);
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// Applies one command. A rejection changes nothing.
     pub fn apply(&mut self, context: Context, command: Command) -> Result<Reply, Rejection> {
         match command {
@@ -254,7 +254,7 @@ impl BoxOfficeSpace {
     }
 }
 
-impl Domain for BoxOfficeSpace {
+impl Domain for BoxOfficeDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

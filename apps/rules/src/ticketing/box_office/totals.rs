@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::index::Counters;
-use super::space::BoxOfficeSpace;
+use super::space::BoxOfficeDomain;
 use crate::money::Currency;
 
 /// Held seats, sold seats and revenue, summed over events.
@@ -29,7 +29,7 @@ impl SaleTotals {
     }
 }
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     /// Sums over all events. Reads the counters of each section, not individual seats.
     #[must_use]
     pub fn totals(&self) -> SaleTotals {

@@ -7,7 +7,7 @@ use grid_core::Slot;
 use super::index::{Counters, EventIndex};
 use super::messages::{NewEvent, SeatUse};
 use super::seat::Occupancy;
-use super::space::BoxOfficeSpace;
+use super::space::BoxOfficeDomain;
 use super::state::Event;
 use crate::ids::{Actor, EventId, UserId};
 use crate::money::Money;
@@ -18,7 +18,7 @@ use crate::ticketing::show::views::{
     GroupFigures, PhasePrices, SectionFigures, Show, ShowCard, ShowLine, ShowTerms,
 };
 
-impl BoxOfficeSpace {
+impl BoxOfficeDomain {
     pub(crate) fn host_of(&self, event_id: EventId) -> Option<UserId> {
         self.event(event_id).map(|(event, _)| event.head.host)
     }

@@ -5,10 +5,10 @@ use grid_core::Slot;
 use super::queries::{
     Answer, EventMetadata, EventOrders, OrdersQuery, OwnOrders, Query, TicketHolder,
 };
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::common::named::Named;
 use crate::ids::{EventId, UserId};
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::Right;
 
@@ -19,11 +19,11 @@ const ORDERS_SCANNED_MAX: usize = 20_000;
 /// The most seats in [`Query::SeatKinds`].
 const SEAT_KINDS_MAX: usize = 1_000;
 
-impl OrderSpace {
+impl OrderDomain {
     /// The event's details that the box office does not store.
     pub(crate) fn event_metadata(
         &self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
     ) -> EventMetadata {
         EventMetadata {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::messages::Notice;
 use super::model::{Order, RefundStage};
-use super::space::{OrderSpace, return_copy};
+use super::space::{OrderDomain, return_copy};
 use super::state::{EventIndex, EventState};
 use crate::common::named::Named;
 use crate::common::slots::remove_and_free;
@@ -37,7 +37,7 @@ impl Packed {
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Whether an event had begun by a time, or was cancelled by then.
     pub(crate) fn is_over(&self, event_id: EventId, starts_at: Timestamp, by: Timestamp) -> bool {
         let event = self.event(event_id);

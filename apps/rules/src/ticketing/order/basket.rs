@@ -12,7 +12,7 @@ use super::messages::{
     SeatsLeft,
 };
 use super::model::{Order, Stage};
-use super::space::{OrderSpace, check_capacity, invalid, queues_checkouts, tracks_payments};
+use super::space::{OrderDomain, check_capacity, invalid, queues_checkouts, tracks_payments};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -33,7 +33,7 @@ struct Basket {
     is_repeat: bool,
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Creates an order and requests its payment page. A repeated checkout returns the same order, or opens a new page after a
     /// declined card.
     pub(super) fn check_out(

@@ -3,13 +3,13 @@
 use super::event_moves::update_passes;
 use super::messages::{CancelEvent, Done, EventNotification, REASON_BYTES_MAX, Rejection};
 use super::model::{Cancelled, Stage};
-use super::space::{OrderSpace, check_text, tracks_payments};
+use super::space::{OrderDomain, check_text, tracks_payments};
 use crate::ids::{EventId, HoldId, TicketId};
 use crate::messages::Context;
 use crate::ticketing::box_office::TicketEnd;
 use crate::ticketing::on_sale::OnSales;
 
-impl OrderSpace {
+impl OrderDomain {
     pub(super) fn cancel(
         &mut self,
         context: Context,

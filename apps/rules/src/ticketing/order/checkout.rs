@@ -9,7 +9,7 @@ use grid_core::{PartitionMessage, Timestamp};
 use super::deadlines::{Deadline, hold_with_grace, leave_queue};
 use super::messages::{Done, PAYMENT_GRACE_MS, Rejection, WalletNotice};
 use super::model::{Order, OrderTicket, Stage};
-use super::space::{OrderSpace, keeps_terms, queues_checkouts, tracks_payments};
+use super::space::{OrderDomain, keeps_terms, queues_checkouts, tracks_payments};
 use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{EventId, HoldId};
 use crate::messages::{self, Context};
@@ -23,7 +23,7 @@ const DAY_MS: u64 = 24 * 3_600_000;
 /// The payment reference of tickets that a wallet paid for in full.
 const BY_WALLET: &str = "wallet";
 
-impl OrderSpace {
+impl OrderDomain {
     /// Starts the payment of an order: first from the buyer's wallet, then at the payment provider.
     pub(super) fn start_payment(
         &mut self,

@@ -5,7 +5,7 @@ use grid_core::Timestamp;
 
 use super::messages::{CounterOrder, CounterSale, Done, Rejection};
 use super::model::{AtCounter, Order, Stage};
-use super::space::{OrderSpace, invalid};
+use super::space::{OrderDomain, invalid};
 use crate::feature_level::LEVEL_ORDER_TERMS;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
@@ -15,7 +15,7 @@ use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::Right;
 use crate::ticketing::show::views::PaidBy;
 
-impl OrderSpace {
+impl OrderDomain {
     /// The seats that a counter sale would get, and their total.
     fn price_at_counter(
         &self,

@@ -15,7 +15,7 @@ use grid_core::Timestamp;
 
 use super::messages::{CHECKOUT_EXTENSION_MS, PAYMENT_GRACE_MS, QUEUE_WAIT_MS_MAX};
 use super::model::{Order, Stage};
-use super::space::{OrderSpace, queues_checkouts};
+use super::space::{OrderDomain, queues_checkouts};
 use crate::accounts::person::{Mail, MailKind, Notice};
 use crate::common::outage;
 use crate::ids::{EventId, HoldId};
@@ -74,7 +74,7 @@ impl Deadline {
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// The deadline of a hold whose seats have been checked out before.
     pub(super) fn deadline_of(&self, hold: &HoldView, now: Timestamp) -> Option<Deadline> {
         if let Some((_, order)) = self.order(hold.event_id, hold.hold_id) {

@@ -5,17 +5,17 @@ use grid_core::ShardedMap;
 use super::messages::{
     Admission, Change, CheckIn, CheckedIn, DOOR_BYTES_MAX, Done, Rejection, UndoCheckIn,
 };
-use super::space::{OrderSpace, check_text, invalid, keeps_terms, tracks_payments};
+use super::space::{OrderDomain, check_text, invalid, keeps_terms, tracks_payments};
 use super::state::{EventState, admission_bytes};
 use crate::common::named::Named;
 use crate::feature_level::LEVEL_TICKET_DELIVERY;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::moment::Moment;
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 use crate::ticketing::on_sale::OnSales;
 
-impl OrderSpace {
+impl OrderDomain {
     /// A ticket's valid check-in.
     pub(super) fn admission(&self, event_id: EventId, ticket_id: TicketId) -> Option<Admission> {
         let number = *self.indexes.get(&event_id)?.admitted.get(&ticket_id)?;
@@ -26,7 +26,7 @@ impl OrderSpace {
     /// When the valid tickets were checked in. Tickets that have ended since do not count.
     pub(super) fn check_in_times(
         &self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
     ) -> impl Iterator<Item = Moment> {
         let event = self.event(event_id).into_iter();

@@ -4,7 +4,7 @@ use grid_core::Timestamp;
 
 use super::messages::{Done, EventNotification, MoveEvent, Rejection, ZONE_BYTES_MAX};
 use super::model::EventMoved;
-use super::space::{OrderSpace, check_text, invalid, keeps_terms};
+use super::space::{OrderDomain, check_text, invalid, keeps_terms};
 use super::spelling::is_same_venue;
 use super::terms::TermsBefore;
 use crate::feature_level::{LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKET_DELIVERY};
@@ -30,7 +30,7 @@ pub(super) fn update_passes(context: Context, event_id: EventId) {
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     pub(super) fn move_event(
         &mut self,
         context: Context,

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use grid_core::Timestamp;
 
 use super::model::{Order, Stage};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::ids::EventId;
 use crate::money::Money;
 use crate::payments::billing::{part, within};
-use crate::ticketing::box_office::{BoxOfficeSpace, NewEvent};
+use crate::ticketing::box_office::{BoxOfficeDomain, NewEvent};
 use crate::ticketing::show::settings::ShowSettings;
 use crate::ticketing::show::views::{
     EventFigures, FiguresOverTime, GroupFigures, HostSettlement, IntervalFigures, PaidBy,
@@ -56,7 +56,7 @@ fn over_time(all: &[(Timestamp, u32, Option<Money>)]) -> FiguresOverTime {
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Settles the orders of each version of the terms by themselves, so that an edit changes no earlier sum.
     /// `report_host_settlements` rounds in the same way.
     fn settlement(
@@ -95,7 +95,7 @@ impl OrderSpace {
 
     pub(crate) fn figures(
         &self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         terms: &NewEvent,
         settings: &ShowSettings,
         (sections, groups): (Vec<SectionFigures>, Vec<GroupFigures>),

@@ -3,13 +3,13 @@
 use grid_core::PartitionMessage;
 
 use super::messages::{Rejection, TransferTicket};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::accounts::gift::messages::{GiftState, HandOver, HandedOver};
 use crate::ids::UserId;
 use crate::messages::{Context, answer};
 use crate::ticketing::on_sale::OnSales;
 
-impl OrderSpace {
+impl OrderDomain {
     /// Transfers a ticket on behalf of the message's sender, and answers with the gift's new status.
     pub(crate) fn hand_over(
         &mut self,

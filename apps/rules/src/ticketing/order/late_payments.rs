@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 
 use super::model::{Order, OrderTicket, PassedTo, Stage};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::ids::EventId;
 use crate::messages::Context;
 use crate::ticketing::box_office::{PaidSale, TicketEnd};
 use crate::ticketing::on_sale::OnSales;
 
-impl OrderSpace {
+impl OrderDomain {
     pub(crate) fn fix_late_payments(&mut self, context: Context, sales: &mut OnSales) {
         let events = self.slots.iter().flat_map(|(_, slot)| slot.events.keys());
         let events: Vec<EventId> = events.copied().collect();

@@ -4,14 +4,14 @@ use grid_core::Restore;
 
 use super::model::{Order, Refund, RefundDetail, RefundStage, Stage};
 use super::refunds::{lost_reference, record_lost_refund};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
 use crate::money::Money;
 use crate::payments::reconciliation::messages::{ItemKey, ItemState, ProviderRecord, RecordKind};
 use crate::ticketing::on_sale::OnSales;
 
-impl OrderSpace {
+impl OrderDomain {
     /// `None` if no order matches the record.
     pub(crate) fn book_lost(
         &mut self,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::messages::{Done, REFUND_REVERSALS_MAX, Rejection, SettleRefund};
 use super::model::{AtCounter, Order, Refund, RefundBooking, RefundDetail, RefundStage};
-use super::space::{OrderSpace, invalid};
+use super::space::{OrderDomain, invalid};
 use crate::accounts::person::{Mail, MailKind, Notice};
 use crate::feature_level::{LEVEL_PERSONS, LEVEL_RECOVERY};
 use crate::ids::{EventId, HoldId, UserId};
@@ -24,7 +24,7 @@ impl Order {
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Notifies the host and the staff for refunds if an order has more failed refunds than `before`.
     pub(super) fn notify_of_failed_refund(
         &mut self,

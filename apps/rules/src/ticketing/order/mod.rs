@@ -68,5 +68,5 @@ pub(crate) use archival::{Indexed, Packed};
 pub use desk_refunds::{DeskRefund, DeskRefundUpdate, RefundOutcome, RequestRefund};
 pub use messages::*;
 pub(crate) use rounds::BATCH_PAUSE_MS;
-pub use space::OrderSpace;
+pub use space::OrderDomain;
 pub use terms::PAST_TERMS_MAX;

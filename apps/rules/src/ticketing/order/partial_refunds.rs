@@ -4,13 +4,13 @@
 
 use super::messages::{Done, PARTIAL_REFUNDS_MAX, RefundOrder, Rejection};
 use super::model::{Order, OrderTicket, Stage};
-use super::space::{OrderSpace, check_capacity, invalid};
+use super::space::{OrderDomain, check_capacity, invalid};
 use crate::ids::{Actor, TicketId};
 use crate::messages::Context;
 use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::Right;
 
-impl OrderSpace {
+impl OrderDomain {
     pub(super) fn refund_part(
         &mut self,
         context: Context,

@@ -13,10 +13,10 @@ use super::messages::{
     SetPace,
 };
 use super::model::{Order, Queued};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use super::state::{QueueState, RequestCounts};
 use crate::ids::{Actor, EventId, UserId};
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 use crate::ticketing::on_sale::OnSales;
 
 /// The period over which the rate of requests is measured.
@@ -51,7 +51,7 @@ impl QueueState {
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     pub(super) fn queue_state(&self, event_id: EventId) -> QueueState {
         let event = self.event(event_id);
         event.map(|event| event.rules.0.queue).unwrap_or_default()
@@ -149,7 +149,7 @@ impl OrderSpace {
     /// `None` if the caller is neither the order's buyer nor staff, or if there is no such order.
     pub(super) fn checkout_queue(
         &self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         CheckoutQueueQuery { event_id, order_id }: CheckoutQueueQuery,
         by: Actor,
     ) -> Option<CheckoutQueue> {

@@ -6,7 +6,7 @@
 use super::checkout::enqueue_job;
 use super::messages::{CheckPayment, Done, RefreshOrder, Rejection};
 use super::model::{Order, Stage};
-use super::space::{OrderSpace, queues_checkouts, tracks_payments};
+use super::space::{OrderDomain, queues_checkouts, tracks_payments};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::payments::payment::Task;
@@ -46,7 +46,7 @@ fn provider_query(context: Context, order: &Order, scope: Scope) -> Option<Task>
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Queries the provider now for the status of a payment or its refunds, in addition to the regular polling.
     pub(super) fn refresh_order(
         &mut self,

@@ -4,10 +4,10 @@ use grid_core::Timestamp;
 
 use super::messages::{HeldTicket, RefundOffer, Rejection, ReturnTerms};
 use super::model::{Order, OrderTicket};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use super::terms::Deadline;
 use crate::ids::{EventId, TicketId, UserId};
-use crate::ticketing::box_office::{self, BoxOfficeSpace};
+use crate::ticketing::box_office::{self, BoxOfficeDomain};
 
 /// The order's tickets at the same table as `ticket`, including itself. Empty if the ticket was not sold with a table.
 fn table_of<'a>(
@@ -39,12 +39,12 @@ fn check_whole_tables(order: &Order, chosen: &[OrderTicket]) -> Result<(), Rejec
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// The percentage that is refunded if their holder returns the `chosen` tickets now. If the organiser replaced the seat of one,
     /// all are refunded in full, so that a party need not split up.
     pub(super) fn refund_percent(
         &self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         (order, chosen): (&Order, &[OrderTicket]),
         now: Timestamp,
     ) -> Result<u8, Rejection> {
@@ -69,7 +69,7 @@ impl OrderSpace {
     /// The return terms of the tickets that `holder` has in the order of `ticket_id`. `None` unless they hold that ticket.
     pub(super) fn return_terms(
         &self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         (event_id, ticket_id): (EventId, TicketId),
         holder: UserId,
     ) -> Option<ReturnTerms> {

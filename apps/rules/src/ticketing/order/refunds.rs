@@ -7,7 +7,7 @@
 //! ```
 //!
 //! An order also tracks activity at the provider that the grid did not start: refunds issued there, and chargebacks.
-//! [`Task::Review`] fetches it, and [`OrderSpace::review`] applies the result. Applying the same result again changes
+//! [`Task::Review`] fetches it, and [`OrderDomain::review`] applies the result. Applying the same result again changes
 //! nothing.
 
 use grid_core::Timestamp;
@@ -17,7 +17,7 @@ use super::checkout::{enqueue_job, send_to_wallet};
 use super::holders::notify_of_end;
 use super::messages::{Done, Rejection};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
-use super::space::{OrderSpace, check_capacity, tracks_payments};
+use super::space::{OrderDomain, check_capacity, tracks_payments};
 use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_RECOVERY, LEVEL_SPLIT_PAYMENT_REVERSAL};
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
@@ -61,7 +61,7 @@ fn new_refund(
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Refunds an amount of an order: to the original payment methods, or entirely to the buyer's wallet.
     pub(super) fn refund_amount(
         &mut self,

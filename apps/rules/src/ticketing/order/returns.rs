@@ -3,7 +3,7 @@
 use super::holders::{end_mail_kind, ended, notify_holder, notify_of_end, seats_mail};
 use super::messages::{Done, Rejection, ReturnTickets, TicketsReturned};
 use super::model::{ForRequest, Order, OrderTicket, Stage};
-use super::space::{OrderSpace, check_capacity, invalid, keeps_terms, tracks_payments};
+use super::space::{OrderDomain, check_capacity, invalid, keeps_terms, tracks_payments};
 use crate::feature_level::LEVEL_RECOVERY;
 use crate::ids::{TicketId, UserId};
 use crate::messages::Context;
@@ -12,7 +12,7 @@ use crate::ticketing::on_sale::OnSales;
 
 const HOUR_MS: u64 = 3_600_000;
 
-impl OrderSpace {
+impl OrderDomain {
     /// Invalidates tickets of an order and refunds them: by the order's terms if their holder requests it, and in full if the
     /// event's staff do. The refund may belong to a support request.
     pub(super) fn return_tickets(

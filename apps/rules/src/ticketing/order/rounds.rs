@@ -7,7 +7,7 @@ use super::checkout::enqueue_job;
 use super::messages::{EventChanged, EventNotification, Notice};
 use super::model::{Order, OrderTicket};
 use super::refunds::left_at_provider;
-use super::space::{OrderSpace, keeps_terms, tracks_payments};
+use super::space::{OrderDomain, keeps_terms, tracks_payments};
 use super::state::Round;
 use crate::common::deadlines::scheduled_by;
 use crate::common::named::Named;
@@ -24,9 +24,9 @@ pub(crate) const BATCH_PAUSE_MS: u64 = 100;
 /// A round pauses while this many refunds of the event are pending at the provider.
 const REFUNDS_UNDER_WAY_MAX: u32 = 1_000;
 
-scheduled_by!(OrderSpace.due);
+scheduled_by!(OrderDomain.due);
 
-impl OrderSpace {
+impl OrderDomain {
     /// Starts a round at the first holder. It replaces a running round, whose notification is out of date.
     pub(super) fn begin_round(
         &mut self,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::holders::{notify, seats_mail};
 use super::messages::{Done, Rejection, SendTickets};
 use super::model::{Order, Stage};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::accounts::person::messages::MailKind;
 use crate::common::named::Named;
 use crate::ids::{EventId, HoldId, UserId};
@@ -43,7 +43,7 @@ fn normalise_label(label: &str) -> String {
         .fold(String::from(" "), |all, part| all + part + " ")
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// An event's orders, the oldest first.
     pub(super) fn event_orders(
         &self,

@@ -3,7 +3,7 @@
 use super::holders::{HolderNotices, ended, notify, seats_mail};
 use super::messages::{CheckIn, Done, MoveTicket, Rejection, TicketTransferred, UndoCheckIn};
 use super::rounds::SALES_PER_BATCH;
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::accounts::gift::messages::{GivenTicket, TicketUpdate};
 use crate::accounts::person::messages::MailKind;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
@@ -12,7 +12,7 @@ use crate::ticketing::box_office::{Occupant, SeatIndex, TicketEnd, TicketView, V
 use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::commands::Displaced;
 
-impl OrderSpace {
+impl OrderDomain {
     /// Clears one batch of the seats that were taken out, starting at `first`. Returns the first seat of the next batch, if any.
     pub(crate) fn clear_seats(
         &mut self,

@@ -17,8 +17,8 @@ use super::messages::{
 use super::model::{Order, SaleRules, Stage};
 use super::rights::{activity_of, right_for};
 use super::state::{EventIndex, EventState, OrderSlot, PersonState};
-use crate::accounts::gift::GiftSpace;
-use crate::accounts::person::{MailKind, PersonSpace};
+use crate::accounts::gift::GiftDomain;
+use crate::accounts::person::{MailKind, PersonDomain};
 use crate::common::deadlines::Deadlines;
 use crate::common::named::Named;
 use crate::common::slots::{SlotState as _, SlotsView};
@@ -32,7 +32,7 @@ use crate::feature_level::{
 };
 use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, Record, write};
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 use crate::ticketing::on_sale::OnSales;
 use crate::ticketing::show::model::ActivityEntry;
 
@@ -40,7 +40,7 @@ use crate::ticketing::show::model::ActivityEntry;
 ///
 /// Invariants: every event here has an index that equals a freshly built one; `due` has every event with a running round.
 #[derive(Debug, Default)]
-pub struct OrderSpace {
+pub struct OrderDomain {
     pub(super) slots: SlotMap<OrderSlot>,
     pub(super) indexes: FixedHashMap<EventId, EventIndex>,
     pub(super) due: Deadlines<EventId>,
@@ -98,7 +98,7 @@ pub(super) fn check_text(
     }
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Applies a command. A rejection changes nothing.
     pub(crate) fn apply(
         &mut self,
@@ -194,8 +194,8 @@ impl OrderSpace {
         context: Context,
         message: &PartitionMessage,
         notice: Notice,
-        people: &mut PersonSpace,
-        gifts: &mut GiftSpace,
+        people: &mut PersonDomain,
+        gifts: &mut GiftDomain,
     ) {
         let to = UserId(message.to);
         match notice {
@@ -439,7 +439,7 @@ impl OrderSpace {
     }
 
     /// Checks the orders against their indexes and the box office's tickets.
-    pub(crate) fn check_invariants_with(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
+    pub(crate) fn check_invariants_with(&self, box_office: &BoxOfficeDomain) -> Result<(), String> {
         let mut due = Deadlines::default();
         for (_, slot) in self.slots.iter() {
             for (event_id, event) in &slot.events {
@@ -476,7 +476,7 @@ impl OrderSpace {
     }
 }
 
-impl Domain for OrderSpace {
+impl Domain for OrderDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }
@@ -510,7 +510,7 @@ impl Domain for OrderSpace {
     }
 }
 
-fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
+fn check(box_office: &BoxOfficeDomain, order: &Order) -> Result<(), String> {
     let violation = |problem: &str| Err(format!("{} {problem}", order.order_id));
     for ticket in &order.tickets {
         let valid = box_office.ticket(order.event_id, &ticket.seat, ticket.ticket_id);

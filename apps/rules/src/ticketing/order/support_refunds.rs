@@ -6,7 +6,7 @@ use grid_core::PartitionMessage;
 use super::desk_refunds::{DeskRefund, DeskRefundUpdate, RefundOutcome, RequestRefund, rank};
 use super::messages::{Rejection, ReturnTickets};
 use super::model::{ForRequest, Order, RefundStage};
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::messages::{Context, answer, write};
 use crate::ticketing::on_sale::OnSales;
 
@@ -25,7 +25,7 @@ fn refund_status(order: &Order, request: ForRequest) -> Option<RequestRefund> {
     })
 }
 
-impl OrderSpace {
+impl OrderDomain {
     /// Makes the refund that a desk requests, and answers the desk.
     pub(crate) fn refund_for_desk(
         &mut self,

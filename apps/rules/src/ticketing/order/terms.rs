@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::{Change, TermsReplaced};
 use super::model::Order;
-use super::space::OrderSpace;
+use super::space::OrderDomain;
 use crate::common::named::{Named, is_default};
 use crate::common::validation::{InvalidField, require};
 use crate::common::weight::logical_size;
@@ -22,7 +22,7 @@ use crate::ids::EventId;
 use crate::messages::Context;
 use crate::moment::Moment;
 use crate::payments::billing::Percent;
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 use crate::ticketing::show::commands::EditEvent;
 use crate::ticketing::show::model::OperatorShare;
 use crate::ticketing::show::views::InvoicedEvent;
@@ -70,18 +70,18 @@ fn best_deadlines(mut all: Vec<Deadline>) -> Vec<Deadline> {
     all
 }
 
-/// An event's terms before an edit, to be passed to [`OrderSpace::keep_terms`] after it.
+/// An event's terms before an edit, to be passed to [`OrderDomain::keep_terms`] after it.
 #[derive(Debug)]
 pub(crate) struct TermsBefore(EventId, Option<Terms>);
 
-impl OrderSpace {
+impl OrderDomain {
     /// The version that a new order gets.
     pub(super) fn terms_version(&self, event_id: EventId) -> u16 {
         let event = self.event(event_id);
         event.map_or(0, |event| event.rules.0.past_terms.len() as u16)
     }
 
-    fn current_terms(&self, events: &BoxOfficeSpace, event_id: EventId) -> Option<Terms> {
+    fn current_terms(&self, events: &BoxOfficeDomain, event_id: EventId) -> Option<Terms> {
         let (event, settings) = events.settings(event_id)?;
         let rules = self.rules(event_id);
         let deadlines = rules.returns.iter().map(|step| Deadline {
@@ -108,14 +108,14 @@ impl OrderSpace {
     }
 
     /// The terms at an order's checkout.
-    pub(crate) fn terms_of(&self, events: &BoxOfficeSpace, order: &Order) -> Option<Terms> {
+    pub(crate) fn terms_of(&self, events: &BoxOfficeDomain, order: &Order) -> Option<Terms> {
         let past = self.past_terms(order.event_id, order.terms_version);
         past.cloned()
             .or_else(|| self.current_terms(events, order.event_id))
     }
 
     /// An order's refund deadlines, earliest first. None lies after the event's current start.
-    pub(super) fn deadlines_of(&self, events: &BoxOfficeSpace, order: &Order) -> Vec<Deadline> {
+    pub(super) fn deadlines_of(&self, events: &BoxOfficeDomain, order: &Order) -> Vec<Deadline> {
         let Some(current) = self.current_terms(events, order.event_id) else {
             return Vec::new();
         };
@@ -140,7 +140,7 @@ impl OrderSpace {
     /// The replaced terms would exceed [`PAST_TERMS_MAX`].
     pub(super) fn terms_before(
         &self,
-        events: &BoxOfficeSpace,
+        events: &BoxOfficeDomain,
         event_id: EventId,
     ) -> Result<TermsBefore, InvalidField> {
         let has_room = usize::from(self.terms_version(event_id)) < PAST_TERMS_MAX
@@ -154,7 +154,7 @@ impl OrderSpace {
     /// [`Self::terms_before`] for an edit of the event. An edit that leaves the terms alone is never rejected.
     pub(crate) fn terms_before_edit(
         &self,
-        events: &BoxOfficeSpace,
+        events: &BoxOfficeDomain,
         edit: &EditEvent,
     ) -> Result<TermsBefore, InvalidField> {
         let changes_terms = events
@@ -175,7 +175,7 @@ impl OrderSpace {
     pub(crate) fn keep_terms(
         &mut self,
         context: Context,
-        events: &BoxOfficeSpace,
+        events: &BoxOfficeDomain,
         TermsBefore(event_id, before): TermsBefore,
     ) {
         if let Some(before) = before
@@ -239,7 +239,7 @@ impl OrderSpace {
 
     /// Runs once, at the upgrade to [`LEVEL_ORDER_TERMS`]. Until then, the refund right of a rescheduled event applied to all its orders;
     /// the existing orders keep it.
-    pub(crate) fn keep_refund_rights(&mut self, context: Context, events: &BoxOfficeSpace) {
+    pub(crate) fn keep_refund_rights(&mut self, context: Context, events: &BoxOfficeDomain) {
         let all = self.slots.iter().flat_map(|(_, slot)| slot.events.iter());
         let moved = all.filter_map(|(event_id, event)| {
             let Named(rules) = &event.rules;

@@ -3,14 +3,14 @@
 use super::holders::{ended, notify_holder, seats_mail};
 use super::messages::{Done, Notice, Rejection, TicketReceived, TicketTransferred, TransferTicket};
 use super::model::{GivenTicket, PassedTo};
-use super::space::{OrderSpace, invalid, tracks_payments};
+use super::space::{OrderDomain, invalid, tracks_payments};
 use crate::accounts::person::MailKind;
 use crate::feature_level::{LEVEL_ACCESS_CONTROL, LEVEL_TICKET_DELIVERY};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, write};
 use crate::ticketing::on_sale::OnSales;
 
-impl OrderSpace {
+impl OrderDomain {
     /// Transfers a ticket. `is_accepted`: the recipient has accepted it as a gift.
     pub(super) fn transfer_ticket(
         &mut self,

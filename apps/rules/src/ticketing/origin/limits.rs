@@ -1,7 +1,7 @@
 //! Decides whether a user may have a place or seats. The decision changes nothing: the caller records it once the request succeeded.
 
 use super::messages::{BUYERS_PER_MAILBOX_MAX, GUESTS_PER_ADDRESS_DEFAULT, Origin, Rejection};
-use super::space::{Buyer, Group, OriginSpace};
+use super::space::{Buyer, Group, OriginDomain};
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office;
@@ -44,7 +44,7 @@ fn policy_of(sales: &OnSales, event_id: EventId) -> Policy {
     }
 }
 
-impl OriginSpace {
+impl OriginDomain {
     /// Finds the user's slot. `None` if the user is admitted without being counted.
     pub(crate) fn admit(
         &self,

@@ -22,4 +22,4 @@ mod space;
 
 pub(crate) use limits::Applicant;
 pub use messages::*;
-pub use space::OriginSpace;
+pub use space::OriginDomain;

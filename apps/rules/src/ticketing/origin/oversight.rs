@@ -8,11 +8,11 @@ use super::messages::{
     Answer, BuyersRemoved, EventOrigins, OriginKind, OriginRemoved, OriginSummary, Query,
     Rejection, RemoveOrigin,
 };
-use super::space::{Group, OriginSpace};
+use super::space::{Group, OriginDomain};
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::Context;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::order::OrderDomain;
 use crate::ticketing::show::model::{ActivityEntry, ActivityKind, Right};
 
 const LISTED_MAX: usize = 50;
@@ -21,7 +21,7 @@ const CANDIDATES_MAX: usize = 500;
 /// The most places and holds that one command ends. Each hold may need an outbox job that closes its payment page.
 const REMOVALS_MAX: u32 = 500;
 
-impl OriginSpace {
+impl OriginDomain {
     pub(crate) fn query(&self, &Query { event_id, by }: &Query, sales: &OnSales) -> Answer {
         if !sales.box_office.has_right(event_id, by, Right::Orders) {
             return Answer::Refused(Rejection::Forbidden {});
@@ -84,7 +84,7 @@ impl OriginSpace {
             origin_id,
         }: RemoveOrigin,
         sales: &mut OnSales,
-        orders: &mut OrderSpace,
+        orders: &mut OrderDomain,
     ) -> Result<OriginRemoved, Rejection> {
         if !sales.box_office.has_right(event_id, by, Right::Orders) {
             return Err(Rejection::Forbidden {});

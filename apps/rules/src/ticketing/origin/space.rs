@@ -14,7 +14,7 @@ use crate::domain::Domain;
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::order::OrderDomain;
 
 /// An on-sale's end can move either way, so it is checked this often.
 const END_CHECK_MS: u64 = 86_400_000;
@@ -85,15 +85,15 @@ impl BuyerIndex {
 ///
 /// Invariants: every event has an index, equal to a fresh one; `due` has each event's `check_at`.
 #[derive(Debug, Default)]
-pub struct OriginSpace {
+pub struct OriginDomain {
     slots: SlotMap<Entities<EventId, EventBuyers>>,
     indexes: FixedHashMap<EventId, BuyerIndex>,
     due: Deadlines<EventId>,
 }
 
-scheduled_by!(OriginSpace.due);
+scheduled_by!(OriginDomain.due);
 
-impl OriginSpace {
+impl OriginDomain {
     pub(super) fn event(&self, event_id: EventId) -> Option<(&EventBuyers, &BuyerIndex)> {
         let index = self.indexes.get(&event_id)?;
         Some((self.slots.get(Slot::of(event_id.0))?.get(&event_id)?, index))
@@ -159,7 +159,7 @@ impl OriginSpace {
     }
 
     /// Erases an event's origins if its on-sale is over.
-    pub(crate) fn fire_next(&mut self, context: Context, sales: &OnSales, orders: &OrderSpace) {
+    pub(crate) fn fire_next(&mut self, context: Context, sales: &OnSales, orders: &OrderDomain) {
         let Some((_, event_id)) = self.due.pop_first() else {
             return;
         };
@@ -179,7 +179,7 @@ impl OriginSpace {
     }
 }
 
-impl Domain for OriginSpace {
+impl Domain for OriginDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }

@@ -6,12 +6,12 @@ use super::messages::{
 };
 use super::settings::ShowSettings;
 use crate::ids::{Actor, EventId};
-use crate::ticketing::box_office::{BoxOfficeSpace, NewEvent};
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::box_office::{BoxOfficeDomain, NewEvent};
+use crate::ticketing::order::OrderDomain;
 
 /// The public view. A draft does not exist for callers without rights in it.
 pub(super) fn show(
-    events: &BoxOfficeSpace,
+    events: &BoxOfficeDomain,
     event_id: EventId,
     by: Actor,
 ) -> Result<Show, Rejection> {
@@ -21,7 +21,7 @@ pub(super) fn show(
 }
 
 pub(super) fn office(
-    events: &BoxOfficeSpace,
+    events: &BoxOfficeDomain,
     (event_id, by): (EventId, Actor),
     is_clearing: bool,
 ) -> Result<Answer, Rejection> {
@@ -56,7 +56,7 @@ pub(super) fn office(
 }
 
 pub(super) fn figures(
-    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    (events, orders): (&BoxOfficeDomain, &OrderDomain),
     event_id: EventId,
     by: Actor,
 ) -> Result<EventFigures, Rejection> {
@@ -67,7 +67,7 @@ pub(super) fn figures(
 }
 
 pub(super) fn lines(
-    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    (events, orders): (&BoxOfficeDomain, &OrderDomain),
     request: &ShowsQuery,
     by: Actor,
 ) -> Vec<ShowLine> {

@@ -9,11 +9,11 @@ use crate::ids::Actor;
 use crate::messages::Context;
 use crate::ticketing::box_office;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::order::OrderDomain;
 
 pub(super) fn delete_event(
     context: Context,
-    (sales, orders): (&mut OnSales, &OrderSpace),
+    (sales, orders): (&mut OnSales, &OrderDomain),
     by: Actor,
     DeleteEvent { event_id }: DeleteEvent,
 ) -> Result<EventDeleted, Rejection> {

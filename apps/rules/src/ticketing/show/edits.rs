@@ -16,9 +16,9 @@ use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_ORDER_TERMS};
 use crate::fold_code;
 use crate::ids::{Actor, EventId};
 use crate::messages::Context;
-use crate::ticketing::box_office::{self, BoxOfficeSpace, NewEvent};
+use crate::ticketing::box_office::{self, BoxOfficeDomain, NewEvent};
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::OrderSpace;
+use crate::ticketing::order::OrderDomain;
 use crate::ticketing::origin::messages::GUESTS_PER_ADDRESS_MAX;
 
 /// The maximum number of changes in one hall edit.
@@ -29,7 +29,7 @@ pub(super) fn event_not_found() -> Rejection {
 }
 
 pub(super) fn check_right(
-    events: &BoxOfficeSpace,
+    events: &BoxOfficeDomain,
     event_id: EventId,
     by: Actor,
     right: Right,
@@ -350,7 +350,7 @@ fn check_not_over(
 
 /// The checks of a hall's edit that need no work on the hall.
 fn check_hall_edit(
-    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    (events, orders): (&BoxOfficeDomain, &OrderDomain),
     by: Actor,
     command: &EditHall,
 ) -> Result<(), Rejection> {
@@ -385,7 +385,7 @@ fn check_effect(
 
 /// The dry run of a hall's edit as a query, to be computed while the partition goes on.
 pub(super) fn preview_hall(
-    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    (events, orders): (&BoxOfficeDomain, &OrderDomain),
     by: Actor,
     command: &EditHall,
 ) -> Result<SlowAnswer<Result<HallEffect, Rejection>>, Rejection> {
@@ -406,7 +406,7 @@ pub(super) fn preview_hall(
 /// `is_blocked`: whether occupied seats cannot be taken out at the moment.
 pub(super) fn edit_hall(
     context: Context,
-    (sales, orders): (&mut OnSales, &OrderSpace),
+    (sales, orders): (&mut OnSales, &OrderDomain),
     (by, is_blocked): (Actor, bool),
     command: &EditHall,
 ) -> Result<HallEffect, Rejection> {

@@ -15,8 +15,8 @@ use crate::messages::{Context, write};
 use crate::money::Money;
 use crate::payments::billing::{Party, within};
 use crate::payments::series::{current_series, with_series};
-use crate::ticketing::box_office::BoxOfficeSpace;
-use crate::ticketing::order::{Order, OrderSpace, Stage};
+use crate::ticketing::box_office::BoxOfficeDomain;
+use crate::ticketing::order::{Order, OrderDomain, Stage};
 
 /// The most invoices of one order, including the replaced ones.
 const INVOICES_MAX: usize = 10;
@@ -29,7 +29,7 @@ fn not_found(what: &str) -> Rejection {
 
 /// A paid order, if the caller is its buyer or may manage it.
 fn paid_order<'a>(
-    (events, orders): (&BoxOfficeSpace, &'a OrderSpace),
+    (events, orders): (&BoxOfficeDomain, &'a OrderDomain),
     (event_id, order_id): (EventId, HoldId),
     by: Actor,
 ) -> Result<&'a Order, Rejection> {
@@ -47,7 +47,7 @@ fn paid_order<'a>(
 
 /// An order's invoices with their numbers, newest first.
 fn invoices_of<'a>(
-    events: &'a BoxOfficeSpace,
+    events: &'a BoxOfficeDomain,
     order: &Order,
 ) -> impl Iterator<Item = (u32, &'a IssuedInvoice)> + use<'a> {
     let event_id = order.event_id;
@@ -58,7 +58,7 @@ fn invoices_of<'a>(
 /// Issues an order's invoice, corrects it, or returns it unchanged.
 pub(super) fn issue(
     context: Context,
-    (events, orders): (&mut BoxOfficeSpace, &mut OrderSpace),
+    (events, orders): (&mut BoxOfficeDomain, &mut OrderDomain),
     by: Actor,
     command: InvoiceOrder,
 ) -> Result<TicketInvoice, Rejection> {
@@ -210,7 +210,7 @@ fn with_credit_notes(
 
 /// An order's current invoice, with the invoices that it replaced.
 pub(super) fn current_invoice(
-    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    (events, orders): (&BoxOfficeDomain, &OrderDomain),
     (event_id, order_id): (EventId, HoldId),
     by: Actor,
 ) -> Result<TicketInvoice, Rejection> {

@@ -36,4 +36,4 @@ pub(crate) mod views;
 pub use crate::payments::billing::{Party, Percent};
 pub(crate) use host::set_event_host;
 pub use messages::*;
-pub use space::ShowSpace;
+pub use space::ShowDomain;

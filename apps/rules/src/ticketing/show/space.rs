@@ -22,7 +22,7 @@ use crate::ids::{Actor, EventId, UserId};
 use crate::messages::{Context, Record};
 use crate::ticketing::box_office::SeatIndex;
 use crate::ticketing::on_sale::OnSales;
-use crate::ticketing::order::{BATCH_PAUSE_MS, OrderSpace};
+use crate::ticketing::order::{BATCH_PAUSE_MS, OrderDomain};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum StoredEntity {
@@ -66,13 +66,13 @@ const fn clearing_key(event_id: EventId) -> Key {
 
 /// Artists, and the progress of clearing seats that were taken out of halls.
 #[derive(Debug, Default)]
-pub struct ShowSpace {
+pub struct ShowDomain {
     entities: DeadlineMap<StoredEntity>,
 }
 
-scheduled_by!(ShowSpace.entities.due);
+scheduled_by!(ShowDomain.entities.due);
 
-impl ShowSpace {
+impl ShowDomain {
     /// Applies a command. A rejection changes nothing.
     pub(crate) fn apply(
         &mut self,
@@ -80,7 +80,7 @@ impl ShowSpace {
         by: Actor,
         command: Command,
         sales: &mut OnSales,
-        orders: &mut OrderSpace,
+        orders: &mut OrderDomain,
     ) -> Result<Done, Rejection> {
         Ok(match command {
             Command::Edit(edit) => {
@@ -204,7 +204,7 @@ impl ShowSpace {
         &mut self,
         context: Context,
         sales: &mut OnSales,
-        orders: &mut OrderSpace,
+        orders: &mut OrderDomain,
     ) {
         let Some((key, StoredEntity::Clearing(clearing))) = self.entities.first_due() else {
             return;
@@ -230,7 +230,7 @@ impl ShowSpace {
         }
     }
 
-    pub(crate) fn query(&self, query: &Query, sales: &OnSales, orders: &OrderSpace) -> Answer {
+    pub(crate) fn query(&self, query: &Query, sales: &OnSales, orders: &OrderDomain) -> Answer {
         self.answer(query, sales, orders)
             .unwrap_or_else(Answer::Refused)
     }
@@ -239,7 +239,7 @@ impl ShowSpace {
     pub(crate) fn slow_answer(
         query: &Query,
         sales: &OnSales,
-        orders: &OrderSpace,
+        orders: &OrderDomain,
     ) -> Option<SlowAnswer<Answer>> {
         let (QueryKind::HallPreview { edit }, by) = query.parts() else {
             return None;
@@ -255,7 +255,7 @@ impl ShowSpace {
         &self,
         query: &Query,
         sales: &OnSales,
-        orders: &OrderSpace,
+        orders: &OrderDomain,
     ) -> Result<Answer, Rejection> {
         let (events, (kind, by)) = (&sales.box_office, query.parts());
         Ok(match kind {
@@ -361,7 +361,7 @@ impl ShowSpace {
     }
 }
 
-impl Domain for ShowSpace {
+impl Domain for ShowDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         self.entities.view()
     }

@@ -5,7 +5,7 @@ use grid_core::{CowVec, Timestamp};
 use super::index::RoomIndex;
 use super::lottery::{self, Secret};
 use super::messages::{ADMISSION_INTERVAL_MS, BATCH_MAX, Change, Phase, Rejection, Reply};
-use super::space::{RoomWriter, WaitingRoomSpace, check_rate};
+use super::space::{RoomWriter, WaitingRoomDomain, check_rate};
 use super::state::{Batch, CREDIT_PER_PASS, Room, Stage};
 use crate::feature_level::{LEVEL_FAIR_ON_SALE, LEVEL_PACED_ADMISSION};
 use crate::ids::{EventId, UserId};
@@ -20,7 +20,7 @@ const MEMORY_PAUSE_MS: u64 = 1_000;
 /// The same while every unsold seat is on hold. That can last for days, if the seats await bank transfers.
 const NO_FREE_SEAT_PAUSE_MS: u64 = 5_000;
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     pub(super) fn open_now(
         &mut self,
         context: Context,

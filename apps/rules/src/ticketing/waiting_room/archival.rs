@@ -6,11 +6,11 @@ use grid_core::Slot;
 use serde::{Deserialize, Serialize};
 
 use super::index::RoomIndex;
-use super::space::WaitingRoomSpace;
+use super::space::WaitingRoomDomain;
 use super::state::Room;
 use crate::common::slots::take_entity;
 use crate::ids::EventId;
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 
 /// A room with all its entries.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ impl Packed {
     }
 }
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     pub(crate) fn pack(&self, event_id: EventId) -> Option<Packed> {
         let room = self.slots.get(Slot::of(event_id.0))?.get(&event_id)?;
         Some(Packed(Arc::clone(room)))
@@ -51,7 +51,7 @@ impl WaitingRoomSpace {
     /// Restores a room. Its event must have been restored first.
     pub(crate) fn put_back(
         &mut self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
         Indexed(index, room): Indexed,
     ) {

@@ -5,14 +5,14 @@ use grid_core::Timestamp;
 use super::index::RoomIndex;
 use super::lottery;
 use super::messages::{Change, PassEnd, Phase, Rejection, Reply};
-use super::space::{RoomWriter, WaitingRoomSpace};
+use super::space::{RoomWriter, WaitingRoomDomain};
 use super::state::{Entry, Room, Stage};
 use crate::feature_level::LEVEL_FAIR_ON_SALE;
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
-use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
+use crate::ticketing::box_office::{BoxOfficeDomain, OnSaleStatus};
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     /// Adds the user to the end of the queue, or returns their current place.
     pub(super) fn join(
         &mut self,
@@ -71,7 +71,7 @@ impl WaitingRoomSpace {
     pub fn on_purchase(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
         buyer: UserId,
     ) {
@@ -87,7 +87,7 @@ impl WaitingRoomSpace {
     }
 
     /// Reschedules admission after the number of unsold seats has changed.
-    pub(crate) fn refresh_admission(&mut self, box_office: &BoxOfficeSpace, event_id: EventId) {
+    pub(crate) fn refresh_admission(&mut self, box_office: &BoxOfficeDomain, event_id: EventId) {
         if let Some(sale) = box_office.on_sale_status(event_id) {
             self.update_deadline(event_id, &sale);
         }

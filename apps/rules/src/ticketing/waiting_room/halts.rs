@@ -6,20 +6,20 @@
 use grid_core::Timestamp;
 
 use super::messages::{Change, Phase};
-use super::space::{RoomWriter, WaitingRoomSpace};
+use super::space::{RoomWriter, WaitingRoomDomain};
 use super::state::Room;
 use crate::common::outage;
 use crate::feature_level::LEVEL_FAIR_ON_SALE;
 use crate::ids::EventId;
 use crate::messages::Context;
-use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
+use crate::ticketing::box_office::{BoxOfficeDomain, OnSaleStatus};
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     /// Call it after an edit that may have stopped or opened the on-sale, or changed its seats.
     pub(crate) fn follow_sale(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
     ) {
         if let Some(sale) = box_office.on_sale_status(event_id) {
@@ -34,7 +34,7 @@ impl WaitingRoomSpace {
     pub(crate) fn cancel(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
     ) {
         if let Some(writer) = self.following(context, event_id) {
@@ -68,7 +68,7 @@ impl WaitingRoomSpace {
     pub(super) fn postpone_expiry(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
     ) -> bool {
         let now = context.now();

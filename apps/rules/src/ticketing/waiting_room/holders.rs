@@ -4,13 +4,13 @@
 use super::control::Transfer;
 use super::lottery::Pseudonym;
 use super::messages::{Change, Phase, Reply};
-use super::space::{RoomWriter, WaitingRoomSpace};
+use super::space::{RoomWriter, WaitingRoomDomain};
 use super::state::Stage;
 use crate::ids::{EventId, UserId};
 use crate::messages::Context;
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     /// How often a user has joined, exact from two on. A place that the user gave away counts once more.
     pub(crate) fn joins_of(&self, event_id: EventId, user: UserId) -> u8 {
         let index = self.indexes.get(&event_id);
@@ -21,7 +21,7 @@ impl WaitingRoomSpace {
     pub(crate) fn would_add(
         &self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
         user: UserId,
     ) -> bool {
@@ -57,7 +57,7 @@ impl WaitingRoomSpace {
     pub(crate) fn take_reservation(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
         user: UserId,
     ) -> Option<Reply> {
@@ -105,7 +105,7 @@ impl WaitingRoomSpace {
     pub(crate) fn transfer(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
         (from, to): (UserId, UserId),
     ) -> Option<Reply> {
@@ -138,7 +138,7 @@ impl WaitingRoomSpace {
     pub(crate) fn remove(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
         user: UserId,
     ) -> bool {

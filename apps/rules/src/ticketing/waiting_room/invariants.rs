@@ -7,15 +7,15 @@ use grid_core::Slot;
 use super::index::RoomIndex;
 use super::lottery::{self, LIST_DIGEST_START};
 use super::messages::{Counts, Phase};
-use super::space::WaitingRoomSpace;
+use super::space::WaitingRoomDomain;
 use super::state::{Room, Stage};
 use crate::common::deadlines::Deadlines;
 use crate::ids::EventId;
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     /// Checks every invariant of the waiting rooms against the box office.
-    pub(crate) fn check_invariants_with(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
+    pub(crate) fn check_invariants_with(&self, box_office: &BoxOfficeDomain) -> Result<(), String> {
         let mut deadlines = Deadlines::default();
         let mut rooms = 0;
         for (slot, state) in self.slots.iter() {

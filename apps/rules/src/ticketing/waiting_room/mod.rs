@@ -51,4 +51,4 @@ mod state;
 
 pub(crate) use archival::{Indexed, Packed};
 pub use messages::*;
-pub use space::WaitingRoomSpace;
+pub use space::WaitingRoomDomain;

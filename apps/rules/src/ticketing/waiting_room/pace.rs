@@ -4,12 +4,12 @@ use grid_core::Timestamp;
 
 use super::index::RoomIndex;
 use super::messages::Phase;
-use super::space::WaitingRoomSpace;
+use super::space::WaitingRoomDomain;
 use super::state::Room;
 use crate::ids::EventId;
-use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::box_office::BoxOfficeDomain;
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     /// Books the credit that a room has earned so far. Call it before the room's rate changes.
     pub(crate) fn settle_credit(&mut self, now: Timestamp, event_id: EventId) {
         if let Some(writer) = self.writer(event_id) {
@@ -20,7 +20,7 @@ impl WaitingRoomSpace {
 
     pub(crate) fn set_pace(
         &mut self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
         per_minute: Option<u32>,
     ) {
@@ -42,7 +42,7 @@ impl WaitingRoomSpace {
     /// The rate per minute at which a room would admit users in the next second without a pace, and how many users have bought.
     pub(crate) fn flow(
         &self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         event_id: EventId,
     ) -> Option<(u32, u32)> {
         let (room, index) = self.room(event_id)?;

@@ -7,15 +7,15 @@ use super::messages::{
     Answer, DEPARTURE_CHUNK_RANKS, EntryStatus, Marker, OrderRow, PlaceView, Query, ROWS_MAX,
     Revealed, RoomView,
 };
-use super::space::WaitingRoomSpace;
+use super::space::WaitingRoomDomain;
 use super::state::{Room, Stage};
 use crate::ids::{EventId, UserId};
-use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
+use crate::ticketing::box_office::{BoxOfficeDomain, OnSaleStatus};
 
 /// Over how long the pace of admission is measured.
 const PACE_MS: u64 = 60_000;
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     /// Adjusts the demand of an on-sale to its room, if it has one: buying starts when both are open, and goes on while the room
     /// admits users.
     pub(crate) fn add_demand(&self, event_id: EventId, demand: &mut Demand) {
@@ -35,7 +35,7 @@ impl WaitingRoomSpace {
 
     /// Answers a query, using the current state of the on-sale.
     #[must_use]
-    pub fn query(&self, box_office: &BoxOfficeSpace, query: &Query) -> Answer {
+    pub fn query(&self, box_office: &BoxOfficeDomain, query: &Query) -> Answer {
         let found = |event_id: &EventId| {
             let (room, index) = self.room(*event_id)?;
             Some((room, index, box_office.on_sale_status(*event_id)?))

@@ -19,7 +19,7 @@ use crate::domain::Domain;
 use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::Context;
-use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
+use crate::ticketing::box_office::{BoxOfficeDomain, OnSaleStatus};
 
 /// The logical size of an empty room, and of each user and each batch in it.
 const ROOM_BYTES: u64 = 256;
@@ -30,7 +30,7 @@ const TRANSFER_BYTES: u64 = 48;
 ///
 /// Invariants: every room has an index, equal to a fresh one; `deadlines` has each room's next one.
 #[derive(Debug, Default)]
-pub struct WaitingRoomSpace {
+pub struct WaitingRoomDomain {
     pub(super) slots: SlotMap<RoomSlot>,
     pub(super) indexes: FixedHashMap<EventId, RoomIndex>,
     pub(super) deadlines: Deadlines<EventId>,
@@ -42,14 +42,14 @@ pub(super) struct RoomWriter<'a> {
     pub(super) index: &'a mut RoomIndex,
 }
 
-scheduled_by!(WaitingRoomSpace.deadlines);
+scheduled_by!(WaitingRoomDomain.deadlines);
 
-impl WaitingRoomSpace {
+impl WaitingRoomDomain {
     /// Applies one command, given the current state of the box office. A rejection changes nothing.
     pub fn apply(
         &mut self,
         context: Context,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         command: Command,
     ) -> Result<Reply, Rejection> {
         let event_id = command.event_id();
@@ -200,7 +200,7 @@ impl WaitingRoomSpace {
     }
 
     /// Fires the earliest deadline.
-    pub(crate) fn fire_next(&mut self, context: Context, box_office: &BoxOfficeSpace) {
+    pub(crate) fn fire_next(&mut self, context: Context, box_office: &BoxOfficeDomain) {
         let Some(&(at, event_id)) = self.deadlines.first() else {
             return;
         };
@@ -244,7 +244,7 @@ impl WaitingRoomSpace {
     /// When there is a room without an event; the space must then be dropped.
     pub(crate) fn schedule_slot(
         &mut self,
-        box_office: &BoxOfficeSpace,
+        box_office: &BoxOfficeDomain,
         slot: Slot,
     ) -> Result<(), CodecError> {
         let rooms = self
@@ -276,7 +276,7 @@ impl WaitingRoomSpace {
     }
 }
 
-impl Domain for WaitingRoomSpace {
+impl Domain for WaitingRoomDomain {
     fn view(&self) -> Box<dyn SlotsView> {
         Box::new(self.slots.clone())
     }
