@@ -36,7 +36,7 @@ pub type ApplicationFactory = fn(&Setup<'_>) -> Result<Box<dyn ApiApplication>, 
 pub struct Setup<'a> {
     pub settings: &'a GatewaySettings,
     pub mode: &'a Mode,
-    pub ticket_key: &'a grid_config::KeyRing,
+    pub master_key: &'a grid_config::KeyRing,
     pub grid: &'a Arc<Grid>,
     pub web_files: &'a WebFiles,
 }

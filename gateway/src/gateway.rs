@@ -91,8 +91,8 @@ pub struct GatewayOptions {
     /// The `[gateway]` section of the settings.
     pub settings: GatewaySettings,
     pub sections: Sections,
-    /// The secret Ed25519 key that ticket codes are signed with; the same on all gateways of a grid.
-    pub ticket_key: KeyRing,
+    /// The content of `ticket.key`, the same on all gateways of a grid. The keys of commands, tokens and signatures derive from it.
+    pub master_key: KeyRing,
     /// How callers are authenticated.
     pub mode: Mode,
     /// The web pages and assets to serve.
@@ -144,12 +144,12 @@ impl Gateway {
         };
         let seed = getrandom::u64().map_err(random_error)?;
         // A retry must be recognised across a rotation.
-        let keys = CommandKeys::new(options.ticket_key.first()).map_err(random_error)?;
+        let keys = CommandKeys::new(options.master_key.first()).map_err(random_error)?;
         let grid = Arc::new(Grid::new(client, keys, settings.request_timeout_ms));
         let app = (options.application)(&Setup {
             settings: &settings,
             mode: &mode,
-            ticket_key: &options.ticket_key,
+            master_key: &options.master_key,
             grid: &grid,
             web_files: &options.web_files,
         })?;

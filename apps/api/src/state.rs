@@ -51,12 +51,12 @@ impl AppState {
     pub(crate) fn new(setup: &Setup<'_>) -> Self {
         let scanned = |outcome| metrics::counter!("gateway_doors_total", "outcome" => outcome);
         Self {
-            logins: Logins::new(setup.mode, &setup.settings.identity, setup.ticket_key),
+            logins: Logins::new(setup.mode, &setup.settings.identity, setup.master_key),
             captcha: OnceLock::new(),
             statuses: StatusCache::new(STATUSES_CACHED_MAX),
             host_checks: Cache::new(HOST_CHECKS_CACHED_MAX),
             google: GoogleWallet::default(),
-            mailboxes: Mailboxes::new(setup.ticket_key.first()),
+            mailboxes: Mailboxes::new(setup.master_key.first()),
             naming: tokio::sync::OnceCell::new(),
             login_batching: LoginBatching::default(),
             hashing: Hashing::default(),

@@ -325,7 +325,7 @@ async fn the_database_matches_the_grids_state() {
         vec![RequestStats {
             kind: "hold_seats".to_owned(),
             failed: 1,
-            answered: vec![(10, 4), (20, 0)],
+            latency_buckets: vec![(10, 4), (20, 0)],
         }]
     });
     sell(&client, 0).await;
@@ -408,7 +408,7 @@ async fn an_idle_pump_notices_that_its_database_went_back_in_time() {
         let writers = running.status();
         writers
             .iter()
-            .map(|writer| writer.fence.behind)
+            .map(|writer| writer.comparisons.behind)
             .sum::<u64>()
     };
     assert_eq!(behind(), 0);

@@ -75,8 +75,9 @@ pub(crate) struct PumpFaults {
     kills: Vec<Kill>,
     /// The number of kills that included the database.
     database_kills: usize,
-    /// The fencing statistics of the partition writers that were alive at the end.
-    fence: CheckpointComparisons,
+    /// The checkpoint comparisons of the partition writers that were alive at the end.
+    #[serde(rename = "fence")]
+    comparisons: CheckpointComparisons,
     phase: Phase,
 }
 
@@ -146,7 +147,7 @@ pub(crate) async fn script(
     Ok(PumpFaults {
         database_kills: kills.iter().filter(includes_database).count(),
         kills,
-        fence: Writers::fetch(env.api).await?.fence,
+        comparisons: Writers::fetch(env.api).await?.comparisons,
         phase: Phase::close(recorder, "all kills")?,
     })
 }
@@ -214,9 +215,9 @@ impl ScenarioResult for PumpFaults {
              behind {} times (those that still run)\n",
             self.kills.len(),
             self.database_kills,
-            self.fence.equal,
-            self.fence.ahead,
-            self.fence.behind,
+            self.comparisons.equal,
+            self.comparisons.ahead,
+            self.comparisons.behind,
         )
     }
 }

@@ -160,7 +160,8 @@ pub struct WriterView {
     /// Whether the writer is backfilling the tables from the grid's memory.
     pub filling: bool,
     /// The results of the checkpoint comparisons at each start of the writer.
-    pub fence: CheckpointComparisons,
+    #[serde(rename = "fence")]
+    pub comparisons: CheckpointComparisons,
     /// Why the last attempt failed.
     pub last_error: Option<String>,
     /// The category of `last_error`.

@@ -27,7 +27,8 @@ pub struct Writers {
     pub needs_resync: bool,
     /// The summed checkpoint comparisons of the current writers.
     #[serde(skip)]
-    pub fence: CheckpointComparisons,
+    #[serde(rename = "fence")]
+    pub comparisons: CheckpointComparisons,
 }
 
 impl Writers {
@@ -41,7 +42,7 @@ impl Writers {
     fn sum(writers: &[&WriterView], partitions: usize) -> Self {
         let active = || writers.iter().filter(|writer| writer.active);
         let sum = |of: fn(&CheckpointComparisons) -> u64| {
-            writers.iter().map(|writer| of(&writer.fence)).sum()
+            writers.iter().map(|writer| of(&writer.comparisons)).sum()
         };
         Self {
             behind_ms: active().map(|writer| writer.behind_ms).max().unwrap_or(0),
@@ -49,10 +50,10 @@ impl Writers {
             all_healthy: writers.iter().filter(|writer| writer.is_healthy()).count() >= partitions,
             needs_resync: active()
                 .any(|writer| writer.error_kind.as_deref() == Some("resync_needed")),
-            fence: CheckpointComparisons {
-                equal: sum(|fence| fence.equal),
-                ahead: sum(|fence| fence.ahead),
-                behind: sum(|fence| fence.behind),
+            comparisons: CheckpointComparisons {
+                equal: sum(|counts| counts.equal),
+                ahead: sum(|counts| counts.ahead),
+                behind: sum(|counts| counts.behind),
             },
         }
     }

@@ -75,7 +75,7 @@ pub use service_stats::hours::RequestStats;
 pub use service_stats::uploads::StatsReporter;
 pub use service_stats::{DatabaseRoute, Uploader, spool_files};
 pub use shared::PumpContext;
-pub use status::{FenceOutcomes, WriterState, WriterStatus};
+pub use status::{CheckpointComparisons, WriterState, WriterStatus};
 pub use takeover_watch::check_for_takeover;
 pub use tasks::{ApplicationTasks, StartTasks};
 use thread::{PumpThread, writer_threads};

@@ -335,7 +335,9 @@ impl PartitionWriter {
                 status.oldest_unwritten_at_ms = None;
             }
             status.opened(is_caught_up);
-            name = status.fence.count(index, last_confirmed, reported_index);
+            name = status
+                .comparisons
+                .count(index, last_confirmed, reported_index);
         });
         let label = self.partition.to_string();
         metrics::counter!("pump_fence_total", "partition" => label, "outcome" => name).increment(1);

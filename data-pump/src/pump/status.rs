@@ -46,7 +46,7 @@ impl std::fmt::Display for WriterState {
 /// Counts how the checkpoint compared with its last known value each time a writer opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct FenceOutcomes {
+pub struct CheckpointComparisons {
     /// The checkpoint was as expected.
     pub equal: u64,
     /// The checkpoint was ahead: a commit's acknowledgement was lost, or another pump wrote.
@@ -55,7 +55,7 @@ pub struct FenceOutcomes {
     pub behind: u64,
 }
 
-impl FenceOutcomes {
+impl CheckpointComparisons {
     /// Counts an open that found the checkpoint at `index`. `last_confirmed` is this writer's last position, and
     /// `reported_index` is the position last reported to the grid. Returns the outcome's name.
     pub(super) fn count(
@@ -111,8 +111,8 @@ pub struct WriterStatus {
     #[serde(default)]
     pub resting: bool,
     /// How the checkpoint compared with its expected value each time this writer opened.
-    #[serde(default)]
-    pub fence: FenceOutcomes,
+    #[serde(default, rename = "fence")]
+    pub comparisons: CheckpointComparisons,
     /// Why the last attempt failed; `None` once one has succeeded.
     pub last_error: Option<String>,
     /// The category of `last_error`; `None` if there is no error.
@@ -150,7 +150,7 @@ impl WriterStatus {
             paused: false,
             filling: false,
             resting: false,
-            fence: FenceOutcomes::default(),
+            comparisons: CheckpointComparisons::default(),
             last_error: None,
             error_kind: None,
             access: None,
@@ -165,7 +165,7 @@ impl WriterStatus {
     pub(super) fn after_step_down(&self) -> Self {
         Self {
             dead_lettered: self.dead_lettered,
-            fence: self.fence,
+            comparisons: self.comparisons,
             ..Self::new(self.partition)
         }
     }
@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn the_database_is_where_it_was_or_ahead_or_behind() {
-        let mut fence = FenceOutcomes::default();
+        let mut comparisons = CheckpointComparisons::default();
         for (index, last_confirmed, reported_index, name) in [
             (0, None, 0, "equal"),
             (120, None, 100, "equal"),
@@ -241,12 +241,12 @@ mod tests {
             (90, None, 100, "behind"),
         ] {
             assert_eq!(
-                fence.count(index, last_confirmed, reported_index),
+                comparisons.count(index, last_confirmed, reported_index),
                 name,
                 "{index}"
             );
         }
-        let counts = (fence.equal, fence.ahead, fence.behind);
+        let counts = (comparisons.equal, comparisons.ahead, comparisons.behind);
         assert_eq!(counts, (3, 1, 2));
     }
 

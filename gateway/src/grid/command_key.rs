@@ -63,15 +63,15 @@ pub struct CommandKeys {
 }
 
 impl CommandKeys {
-    /// `ticket_key` must be the same on every gateway of the grid.
+    /// `master_key` must be the same on every gateway of the grid.
     ///
     /// # Errors
     /// The operating system's random number generator failed.
-    pub(crate) fn new(ticket_key: &[u8; 32]) -> Result<Self, getrandom::Error> {
+    pub(crate) fn new(master_key: &[u8; 32]) -> Result<Self, getrandom::Error> {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed)?;
         Ok(Self {
-            grid_secret: KeySecret::derive(ticket_key),
+            grid_secret: KeySecret::derive(master_key),
             process_secret: KeySecret::derive(&seed),
             counter: AtomicU64::new(0),
         })
@@ -111,8 +111,8 @@ mod tests {
 
     use super::*;
 
-    fn keys(ticket_key: u8) -> CommandKeys {
-        CommandKeys::new(&[ticket_key; 32]).expect("random bytes")
+    fn keys(master_key: u8) -> CommandKeys {
+        CommandKeys::new(&[master_key; 32]).expect("random bytes")
     }
 
     #[test]

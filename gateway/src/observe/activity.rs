@@ -20,8 +20,8 @@ pub struct Activity {
     pub failed: u64,
     /// The requests since the start that were rejected for another reason, such as a conflict or a rate limit.
     pub rejected: u64,
-    /// The latency histogram of all requests since the start that did not fail, as in [`crate::ServedRequests::answered`].
-    pub answered: Vec<(u32, u64)>,
+    /// The latency histogram of all requests since the start that did not fail, as in [`crate::ServedRequests::latency_buckets`].
+    pub latency_buckets: Vec<(u32, u64)>,
     /// The open WebSocket connections.
     pub connections: u64,
     /// The entities with the most commands since the previous reading: ID, kind and count.

@@ -55,7 +55,7 @@ pub struct ServedRequests {
     pub failed: u64,
     /// A latency histogram of the other responses, including rejections: each bucket's inclusive upper bound in milliseconds, and
     /// its count. Buckets are not cumulative, and their bounds never change.
-    pub answered: Vec<(u32, u64)>,
+    pub latency_buckets: Vec<(u32, u64)>,
 }
 
 /// Request totals by kind.
@@ -72,7 +72,7 @@ struct KindCounters {
     name: &'static str,
     failed: AtomicU64,
     /// One counter per latency bucket.
-    answered: Vec<AtomicU64>,
+    latency_buckets: Vec<AtomicU64>,
 }
 
 /// Whether service level objectives cover this kind. The excluded kinds cannot fail, or do not come from clients.
@@ -99,7 +99,7 @@ impl RequestStats {
             kind,
             name,
             failed: AtomicU64::new(0),
-            answered: bounds_ms.iter().map(|_| AtomicU64::new(0)).collect(),
+            latency_buckets: bounds_ms.iter().map(|_| AtomicU64::new(0)).collect(),
         };
         Self {
             kinds: kinds.iter().map(counters).collect(),
@@ -121,7 +121,10 @@ impl RequestStats {
             }
             let is_slower = |bound: &u32| Duration::from_millis((*bound).into()) < took;
             let bucket = self.bounds_ms.partition_point(is_slower);
-            counters.answered.get(bucket).or(counters.answered.last())
+            counters
+                .latency_buckets
+                .get(bucket)
+                .or(counters.latency_buckets.last())
         };
         if let Some(sum) = sum {
             sum.fetch_add(1, Ordering::Relaxed);
@@ -132,7 +135,7 @@ impl RequestStats {
     pub(crate) fn totals(&self) -> Activity {
         let mut totals = Activity {
             rejected: self.rejected.load(Ordering::Relaxed),
-            answered: self.bounds_ms.iter().map(|bound| (*bound, 0)).collect(),
+            latency_buckets: self.bounds_ms.iter().map(|bound| (*bound, 0)).collect(),
             ..Activity::default()
         };
         for counters in self
@@ -141,7 +144,11 @@ impl RequestStats {
             .filter(|counters| has_objective(counters.kind))
         {
             totals.failed += counters.failed.load(Ordering::Relaxed);
-            for ((_, total), sum) in totals.answered.iter_mut().zip(&counters.answered) {
+            for ((_, total), sum) in totals
+                .latency_buckets
+                .iter_mut()
+                .zip(&counters.latency_buckets)
+            {
                 *total += sum.load(Ordering::Relaxed);
             }
         }
@@ -151,7 +158,12 @@ impl RequestStats {
     /// The number of client requests so far, with any outcome.
     pub(crate) fn finished(&self) -> u64 {
         let totals = self.totals();
-        totals.failed + totals.answered.iter().map(|(_, sum)| sum).sum::<u64>()
+        totals.failed
+            + totals
+                .latency_buckets
+                .iter()
+                .map(|(_, sum)| sum)
+                .sum::<u64>()
     }
 
     /// The totals so far, always for the same kinds in the same order.
@@ -161,12 +173,12 @@ impl RequestStats {
             .iter()
             .filter(|counters| has_objective(counters.kind));
         let read = |counters: &KindCounters| {
-            let answered = counters.answered.iter();
-            let answered = answered.map(|sum| sum.load(Ordering::Relaxed));
+            let buckets = counters.latency_buckets.iter();
+            let buckets = buckets.map(|sum| sum.load(Ordering::Relaxed));
             ServedRequests {
                 kind: counters.name,
                 failed: counters.failed.load(Ordering::Relaxed),
-                answered: self.bounds_ms.iter().copied().zip(answered).collect(),
+                latency_buckets: self.bounds_ms.iter().copied().zip(buckets).collect(),
             }
         };
         kinds.map(read).collect()
@@ -201,13 +213,13 @@ mod tests {
         let totals = served.totals();
         assert_eq!((totals.failed, totals.rejected), (3, 2));
         let mut read = served.read();
-        read.retain(|kind| kind.failed > 0 || kind.answered.iter().any(|(_, sum)| *sum > 0));
+        read.retain(|kind| kind.failed > 0 || kind.latency_buckets.iter().any(|(_, sum)| *sum > 0));
         let [of_kind] = &read[..] else {
             panic!("one kind: {read:?}");
         };
         assert_eq!((of_kind.kind, of_kind.failed), ("hold_seats", 3));
-        let answered = of_kind.answered.iter().filter(|(_, sum)| *sum > 0);
-        let answered: Vec<(u32, u64)> = answered.copied().collect();
-        assert_eq!(answered, [(1, 2), (2, 1), (250, 1), (300, 1), (60_000, 1)]);
+        let buckets = of_kind.latency_buckets.iter().filter(|(_, sum)| *sum > 0);
+        let buckets: Vec<(u32, u64)> = buckets.copied().collect();
+        assert_eq!(buckets, [(1, 2), (2, 1), (250, 1), (300, 1), (60_000, 1)]);
     }
 }

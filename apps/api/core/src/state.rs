@@ -47,12 +47,12 @@ impl CoreState {
         Ok(Self {
             grid: Arc::new(AppGrid::new(Arc::clone(setup.grid))),
             lobby: Arc::default(),
-            origins: Origins::new(setup.ticket_key.first()),
+            origins: Origins::new(setup.master_key.first()),
             purchases: PurchaseLog::default(),
             payments: OnceLock::new(),
-            issuer: Arc::new(ticket_issuer(setup.settings, setup.ticket_key)?),
-            signer: Arc::new(TicketSigner::from_ring(setup.ticket_key)),
-            notes: NoteSigner::new(setup.ticket_key),
+            issuer: Arc::new(ticket_issuer(setup.settings, setup.master_key)?),
+            signer: Arc::new(TicketSigner::from_ring(setup.master_key)),
+            notes: NoteSigner::new(setup.master_key),
         })
     }
 }
@@ -84,7 +84,7 @@ impl CoreExt for Shared {
 }
 
 /// Builds the settings that all ticket documents share.
-fn ticket_issuer(settings: &GatewaySettings, ticket_key: &KeyRing) -> Result<Issuer, GatewayError> {
+fn ticket_issuer(settings: &GatewaySettings, master_key: &KeyRing) -> Result<Issuer, GatewayError> {
     let font = settings.ticket_font_file.as_deref();
     let font = font.map(std::fs::read).transpose();
     let font = font.map_err(|source| GatewayError::Io {
@@ -97,7 +97,7 @@ fn ticket_issuer(settings: &GatewaySettings, ticket_key: &KeyRing) -> Result<Iss
     let public_url = public_url.filter(|url| url.starts_with("https://"));
     let service = public_url.map(|url| {
         let url = format!("{}/passes", url.trim_end_matches('/'));
-        PassService::new(url, ticket_key)
+        PassService::new(url, master_key)
     });
     Issuer::new(zone, font, &settings.passes, service)
         .map_err(|why| GatewayError::Application(format!("gateway.passes: {why}")))

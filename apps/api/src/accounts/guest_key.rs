@@ -55,8 +55,8 @@ fn mac(seed: &[u8; 32], text: &[u8]) -> hmac::Tag {
 }
 
 impl GuestKey {
-    pub(super) fn of(ticket_key: &KeyRing) -> Self {
-        let seeds = ticket_key.map(|key| derive_key(key, "spacegrid logins of guests"));
+    pub(super) fn of(master_key: &KeyRing) -> Self {
+        let seeds = master_key.map(|key| derive_key(key, "spacegrid logins of guests"));
         Self {
             logins: IdentityKey::from_ring(&seeds),
             seeds,

@@ -73,8 +73,8 @@ impl std::fmt::Debug for AccountKeys {
 
 /// The VAPID key that identifies the grid to push services.
 #[must_use]
-pub fn push_key(ticket_key: &[u8; 32]) -> PushKey {
-    PushKey::from_seed(&derive_key(ticket_key, "spacegrid pushes"))
+pub fn push_key(master_key: &[u8; 32]) -> PushKey {
+    PushKey::from_seed(&derive_key(master_key, "spacegrid pushes"))
 }
 
 fn header() -> Header {
@@ -99,8 +99,8 @@ fn totp_cipher(key: &[u8; 32]) -> Option<LessSafeKey> {
 }
 
 impl AccountKeys {
-    pub(crate) fn new(ticket_key: &KeyRing) -> Self {
-        let derive = |purpose: &str| ticket_key.map(|key| derive_key(key, purpose));
+    pub(crate) fn new(master_key: &KeyRing) -> Self {
+        let derive = |purpose: &str| master_key.map(|key| derive_key(key, purpose));
         let secrets = derive("spacegrid tokens of accounts");
         let signing = EncodingKey::from_secret(secrets.signing()).expect("not empty");
         let checking = secrets

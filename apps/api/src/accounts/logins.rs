@@ -26,17 +26,17 @@ pub(crate) struct Logins {
 }
 
 impl Logins {
-    pub(crate) fn new(mode: &Mode, settings: &IdentitySettings, ticket_key: &KeyRing) -> Self {
+    pub(crate) fn new(mode: &Mode, settings: &IdentitySettings, master_key: &KeyRing) -> Self {
         let is_trusted = matches!(mode, Mode::Trusted);
         let has_accounts = settings.accounts.unwrap_or(is_trusted);
         let has_guests = settings.guests_may_buy && !is_trusted;
         let has_pushes = has_accounts && !settings.push_services.is_empty();
         Self {
-            keys: Arc::new(AccountKeys::new(ticket_key)),
+            keys: Arc::new(AccountKeys::new(master_key)),
             has_accounts,
-            guests: has_guests.then(|| Arc::new(GuestKey::of(ticket_key))),
+            guests: has_guests.then(|| Arc::new(GuestKey::of(master_key))),
             // A browser's subscription is bound to one key.
-            push_key: has_pushes.then(|| push_key(ticket_key.first()).public()),
+            push_key: has_pushes.then(|| push_key(master_key.first()).public()),
         }
     }
 

@@ -9,8 +9,8 @@ use uuid::Uuid;
 pub(crate) struct Mailboxes(hmac::Key);
 
 impl Mailboxes {
-    pub(crate) fn new(ticket_key: &[u8; 32]) -> Self {
-        let seed = derive_key(ticket_key, "spacegrid mail addresses");
+    pub(crate) fn new(master_key: &[u8; 32]) -> Self {
+        let seed = derive_key(master_key, "spacegrid mail addresses");
         Self(hmac::Key::new(hmac::HMAC_SHA256, &seed))
     }
 

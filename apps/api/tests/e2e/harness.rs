@@ -242,7 +242,7 @@ impl Grid {
                 admin_token: AdminToken::parse(ADMIN_TOKEN).expect("a token"),
             },
             settings,
-            ticket_key: [7; 32].into(),
+            master_key: [7; 32].into(),
             mode,
         })
         .expect("a gateway");

@@ -74,7 +74,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
             client: connection.client().for_space(),
         },
         settings: GatewaySettings::default(),
-        ticket_key: [7; 32].into(),
+        master_key: [7; 32].into(),
         mode: Mode::Trusted,
     })
     .expect("a gateway");

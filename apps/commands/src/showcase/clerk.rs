@@ -29,7 +29,7 @@ const fn floor_bids_max(lot: u32) -> u32 {
 }
 
 fn next_action(ring: &RingStatus, now: Timestamp) -> Option<ClerkAction> {
-    let current = ring.now.and_then(|lot| Some((lot, lot.live?)));
+    let current = ring.current_lot.and_then(|lot| Some((lot, lot.live?)));
     let Some((lot, live)) =
         current.filter(|(_, live)| !matches!(live.phase, LivePhase::Closed | LivePhase::Waiting))
     else {
@@ -87,7 +87,7 @@ impl Clerk<'_> {
         };
         let mut body = json!({"action": action, "step": ring.step});
         if action == ClerkAction::FloorBid {
-            let leader = json!(ring.now.and_then(|lot: LotNow| lot.leader));
+            let leader = json!(ring.current_lot.and_then(|lot: LotNow| lot.leader));
             body["paddle"] = json!(paddles.iter().find(|paddle| **paddle != leader));
         }
         self.call("run-ring", body).await?;

@@ -55,10 +55,10 @@ pub struct PassService {
 impl PassService {
     /// `url` must start with `https://`.
     #[must_use]
-    pub fn new(url: String, ticket_key: &KeyRing) -> Self {
+    pub fn new(url: String, master_key: &KeyRing) -> Self {
         Self {
             url,
-            keys: ticket_key.clone(),
+            keys: master_key.clone(),
         }
     }
 

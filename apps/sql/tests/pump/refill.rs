@@ -158,7 +158,8 @@ async fn cut_off(running: &Pump) -> Vec<u32> {
     wait_until("each is cut off, or up to date", async || {
         let writers = running.status();
         writers.iter().all(|writer| {
-            writer.fence.behind > 0 && (is_cut_off(writer) || writer.behind_entries == Some(0))
+            writer.comparisons.behind > 0
+                && (is_cut_off(writer) || writer.behind_entries == Some(0))
         })
     })
     .await;

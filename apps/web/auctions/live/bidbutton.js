@@ -81,7 +81,7 @@ export class BidButton {
   }
 
   show() {
-    const { now } = this.ring;
+    const now = this.ring.currentLot;
     const [obstacle, before] = [this.obstacle(now), nameOf(this.offer)];
     this.offer = !obstacle && now?.ask ? { lot: now.lot, step: now.step, amount: now.ask } : null;
     const { offer, needsPaddle } = this;

@@ -89,8 +89,8 @@ function showRing() {
   const others = ring.all.filter((number) => number !== ring.number);
   refill(at("clerk-rings"), others.map((number) => make("a", { href: withRole(ringAddress("clerk", ring.sale.id, number)) }, t("Ring {number}", { number }))));
   show(at("clerk-rings"), others.length > 0);
-  if (ring.now && ring.now.step !== historyStep) {
-    historyStep = ring.now.step;
+  if (ring.currentLot && ring.currentLot.step !== historyStep) {
+    historyStep = ring.currentLot.step;
     void readHistory();
   }
 }

@@ -51,7 +51,7 @@ export class ClerkDesk {
     if (takes !== "amount" || (action === "set_increment" && text === "")) {
       return undefined;
     }
-    const ask = this.ring.isCalled ? this.ring.now?.ask : undefined;
+    const ask = this.ring.isCalled ? this.ring.currentLot?.ask : undefined;
     if (!ask) {
       throw new Said(t("No lot is open. Press N for the next lot."));
     }
@@ -64,13 +64,13 @@ export class ClerkDesk {
 
   /** @param {ClerkEntry} entry */
   isBelowReserve({ action }) {
-    const { now, isCalled } = this.ring;
+    const { currentLot: now, isCalled } = this.ring;
     return action === "sell" && isCalled && now?.price !== undefined && now.reserve_met === false;
   }
 
   /** Why an entry needs a second key press, or the empty text. @param {ClerkEntry} entry */
   async doubt(entry) {
-    const { ring: { now, isCalled }, book } = this;
+    const { ring: { currentLot: now, isCalled }, book } = this;
     const [amount, paddle] = [this.amountOf(entry), this.paddleOf(entry)];
     // The sale itself rejects a bid or an ask that is not above the price.
     const isTooLow = amount && now?.price && entry.action !== "set_increment" && !isBelow(now.price, amount);

@@ -63,7 +63,7 @@ export class ClerkKeys {
     this.desk = new ClerkDesk(ring, book, (step) => this.takeForeignStep(step));
     this.queue = new EntryQueue({
       nowMs: () => performance.now(),
-      step: () => ring.now?.step ?? 0,
+      step: () => ring.currentLot?.step ?? 0,
       doubt: (entry) => this.desk.doubt(entry),
       send: (entry, step) => this.desk.send(entry, step),
       onChange: (entry) => this.showEntry(entry),
@@ -95,11 +95,11 @@ export class ClerkKeys {
   /** @returns {Key[][]} */
   groups() {
     const { ring } = this;
-    const phase = () => ring.now?.live?.phase;
+    const phase = () => ring.currentLot?.live?.phase;
     const isRunning = () => ring.sale.head?.stage === "open";
     const [isCalled, isFree] = [() => ring.isCalled, () => !ring.isCalled && isRunning()];
     const isBidding = () => ring.isCalled && phase() !== "paused";
-    const canReopen = () => isFree() && ring.now !== undefined;
+    const canReopen = () => isFree() && ring.currentLot !== undefined;
     const [paddle, amount, label] = [t("Paddle"), t("Amount"), t("Lot number")];
     return [
       [

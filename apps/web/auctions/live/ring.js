@@ -74,18 +74,18 @@ export class Ring {
   }
 
   /** The state of the lot that was opened last. It may be closed or skipped by now. */
-  get now() {
+  get currentLot() {
     const now = this.sale.nows.get(this.lot);
     return now?.live?.ring === this.number ? now : undefined;
   }
 
   /** The same, unless the lot has returned to the waiting lots. */
   get shown() {
-    return this.now?.live?.phase === "waiting" ? undefined : this.now;
+    return this.currentLot?.live?.phase === "waiting" ? undefined : this.currentLot;
   }
 
   get isCalled() {
-    return this.now !== undefined && isCalled(this.now);
+    return this.currentLot !== undefined && isCalled(this.currentLot);
   }
 
   get isCurrent() {

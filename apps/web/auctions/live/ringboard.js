@@ -59,7 +59,7 @@ export class RingBoard {
   }
 
   showAsk() {
-    const ask = this.ring.isCalled ? this.ring.now?.ask : undefined;
+    const ask = this.ring.isCalled ? this.ring.currentLot?.ask : undefined;
     writeAmount(at("ring-ask"), ask ? money(ask) : "–");
   }
 }

@@ -41,7 +41,7 @@ export function priceLabel(now) {
 /** When the ring's first lot is planned, or the empty text once it has begun. @param {Ring} ring */
 export function startText(ring) {
   const [first] = ring.queue.next;
-  const planned = !ring.now && ring.sale.head?.stage === "open" && first && ring.about(first) ? ring.sale.nows.get(first)?.ends_at : undefined;
+  const planned = !ring.currentLot && ring.sale.head?.stage === "open" && first && ring.about(first) ? ring.sale.nows.get(first)?.ends_at : undefined;
   if (!planned) {
     return "";
   }
@@ -50,7 +50,7 @@ export function startText(ring) {
 }
 
 /** The ring's phase, with a style class. @param {Ring} ring @returns {[kind: string, text: string]} */
-export function phaseText({ now, shown, sale: { head } }) {
+export function phaseText({ currentLot: now, shown, sale: { head } }) {
   if (head && head.stage !== "open") {
     return ["", head.stage === "cancelled" ? t("Cancelled") : t("The sale has ended.")];
   }

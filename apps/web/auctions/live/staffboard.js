@@ -53,7 +53,7 @@ export class StaffBoard {
 
   /** The text that stays for as long as an online bid leads, and the one for a late bid that waits for a decision. */
   alertLines() {
-    const { now, isCalled, notices: { late_bid: late } } = this.ring;
+    const { currentLot: now, isCalled, notices: { late_bid: late } } = this.ring;
     const lines = isCalled && now?.price && now.live?.channel === "online" ? [t("Online bid: {money} from paddle {number}", { money: money(now.price), number: now.leader ?? "" })] : [];
     if (late) {
       const text = t("Late online bid: {money} from paddle {number}, {delay} ms after the hammer.", { money: money(late.amount), number: late.paddle, delay: late.after_ms });

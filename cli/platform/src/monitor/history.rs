@@ -76,24 +76,24 @@ impl Counts {
         self.rejected += other.rejected;
         self.connections += other.connections;
         self.pump_lag_ms = self.pump_lag_ms.max(other.pump_lag_ms);
-        for &(bound, count) in &other.answered {
+        for &(bound, count) in &other.latency_buckets {
             match self
-                .answered
+                .latency_buckets
                 .binary_search_by_key(&bound, |(bound, _)| *bound)
             {
-                Ok(place) => self.answered[place].1 += count,
-                Err(place) => self.answered.insert(place, (bound, count)),
+                Ok(place) => self.latency_buckets[place].1 += count,
+                Err(place) => self.latency_buckets.insert(place, (bound, count)),
             }
         }
     }
 
     fn answered(&self) -> u64 {
-        self.answered.iter().map(|(_, count)| count).sum()
+        self.latency_buckets.iter().map(|(_, count)| count).sum()
     }
 
     fn percentile(&self, percent: u64) -> Option<u32> {
         let mut left = (self.answered() * percent).div_ceil(100);
-        let found = self.answered.iter().find(|(_, count)| {
+        let found = self.latency_buckets.iter().find(|(_, count)| {
             left = left.saturating_sub(*count);
             left == 0
         });
@@ -199,7 +199,7 @@ impl History {
         let (mut failed, mut answered, mut late) = (0, 0, 0);
         for counts in self.periods.values() {
             failed += counts.failed;
-            for &(bound, count) in &counts.answered {
+            for &(bound, count) in &counts.latency_buckets {
                 answered += count;
                 late += if bound > settings.latency_ms {
                     count

@@ -31,7 +31,8 @@ pub(super) struct Counts {
     pub(super) failed: u64,
     pub(super) rejected: u64,
     /// The latency buckets that are not empty, in ascending order: upper bound in milliseconds, and count.
-    pub(super) answered: Vec<(u32, u64)>,
+    #[serde(rename = "answered")]
+    pub(super) latency_buckets: Vec<(u32, u64)>,
     pub(super) connections: u64,
     /// The age of the oldest change that is not in the database; `None` without a pump.
     pub(super) pump_lag_ms: Option<u64>,
@@ -63,16 +64,16 @@ fn pump_lag_ms(node: &NodeClient) -> Option<u64> {
 
 fn since(before: &Activity, now: &Activity) -> Counts {
     let earlier = before
-        .answered
+        .latency_buckets
         .iter()
         .map(|(_, count)| *count)
         .chain(std::iter::repeat(0));
-    let answered = now.answered.iter().zip(earlier);
-    let answered = answered.map(|(&(bound, count), earlier)| (bound, count - earlier));
+    let buckets = now.latency_buckets.iter().zip(earlier);
+    let buckets = buckets.map(|(&(bound, count), earlier)| (bound, count - earlier));
     Counts {
         failed: now.failed - before.failed,
         rejected: now.rejected - before.rejected,
-        answered: answered.filter(|(_, count)| *count > 0).collect(),
+        latency_buckets: buckets.filter(|(_, count)| *count > 0).collect(),
         connections: now.connections,
         pump_lag_ms: None,
     }

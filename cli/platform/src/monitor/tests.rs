@@ -9,12 +9,12 @@ use crate::process::recent_errors::ErrorLine;
 
 const START_MS: u64 = 10 * HOUR_MS;
 
-fn pulse(at_ms: u64, failed: u64, answered: &[(u32, u64)]) -> Pulse {
+fn pulse(at_ms: u64, failed: u64, latency_buckets: &[(u32, u64)]) -> Pulse {
     Pulse {
         at_ms,
         counts: Counts {
             failed,
-            answered: answered.to_vec(),
+            latency_buckets: latency_buckets.to_vec(),
             connections: 3,
             ..Counts::default()
         },

@@ -25,21 +25,22 @@ pub struct RequestStats {
     /// The number of requests that failed with a server error.
     pub failed: u64,
     /// A non-cumulative latency histogram of the other requests, as pairs of upper bound in milliseconds and count.
-    pub answered: Vec<(u32, u64)>,
+    #[serde(rename = "answered")]
+    pub latency_buckets: Vec<(u32, u64)>,
 }
 
 impl RequestStats {
     /// The total number of requests.
     pub(crate) fn requests(&self) -> u64 {
-        let answered = self.answered.iter().map(|(_, sum)| *sum);
-        answered.fold(self.failed, u64::saturating_add)
+        let buckets = self.latency_buckets.iter().map(|(_, sum)| *sum);
+        buckets.fold(self.failed, u64::saturating_add)
     }
 
     /// The difference from earlier totals with the same bucket bounds. Empty buckets are omitted.
     fn since(&self, earlier: Option<&Self>) -> Self {
-        let before = |index: usize| earlier.and_then(|totals| totals.answered.get(index));
-        let answered = self.answered.iter().enumerate();
-        let answered = answered.map(|(index, (upto_ms, sum))| {
+        let before = |index: usize| earlier.and_then(|totals| totals.latency_buckets.get(index));
+        let buckets = self.latency_buckets.iter().enumerate();
+        let buckets = buckets.map(|(index, (upto_ms, sum))| {
             let before = before(index).map_or(0, |(_, sum)| *sum);
             (*upto_ms, sum.saturating_sub(before))
         });
@@ -48,7 +49,7 @@ impl RequestStats {
             failed: self
                 .failed
                 .saturating_sub(earlier.map_or(0, |totals| totals.failed)),
-            answered: answered.filter(|(_, sum)| *sum > 0).collect(),
+            latency_buckets: buckets.filter(|(_, sum)| *sum > 0).collect(),
         }
     }
 }
@@ -144,12 +145,12 @@ mod tests {
             RequestStats {
                 kind: "place_bid".to_owned(),
                 failed,
-                answered: vec![(10, fast), (250, slow)],
+                latency_buckets: vec![(10, fast), (250, slow)],
             },
             RequestStats {
                 kind: "hold_seats".to_owned(),
                 failed: 0,
-                answered: vec![(10, 0), (250, 0)],
+                latency_buckets: vec![(10, 0), (250, 0)],
             },
         ]
     }
@@ -161,7 +162,7 @@ mod tests {
         let unwritten = hours.unwritten();
         let rows = unwritten.map(|(at_ms, stats)| {
             assert_eq!(stats.kind, "place_bid", "there were no requests for seats");
-            (at_ms / HOUR_MS, stats.failed, stats.answered)
+            (at_ms / HOUR_MS, stats.failed, stats.latency_buckets)
         });
         rows.collect()
     }

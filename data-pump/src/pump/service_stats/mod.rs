@@ -252,7 +252,7 @@ pub async fn write(
     let percent = |percent: Percent| i32::try_from(percent.thousandths()).unwrap_or(i32::MAX);
     for (hour_ms, stats) in rows {
         let (upto_ms, answered): (Vec<i32>, Vec<i64>) = stats
-            .answered
+            .latency_buckets
             .iter()
             .map(|(upto_ms, sum)| (upto_ms.cast_signed(), sum.cast_signed()))
             .unzip();

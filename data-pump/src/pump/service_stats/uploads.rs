@@ -85,12 +85,14 @@ impl HourReport {
             && self.kinds.len() <= ENTRIES_MAX
             && self.kinds.iter().all(|stats| {
                 let mut name = stats.kind.bytes();
-                let mut buckets = stats.answered.iter();
+                let mut buckets = stats.latency_buckets.iter();
                 stats.kind.len() <= KIND_BYTES_MAX
                     && name.all(|byte| byte.is_ascii_lowercase() || byte == b'_')
                     && stats.failed <= REQUESTS_MAX
-                    && stats.answered.len() <= ENTRIES_MAX
-                    && stats.answered.is_sorted_by(|one, next| one.0 < next.0)
+                    && stats.latency_buckets.len() <= ENTRIES_MAX
+                    && stats
+                        .latency_buckets
+                        .is_sorted_by(|one, next| one.0 < next.0)
                     && buckets.all(|(upto_ms, sum)| {
                         latencies_ms.contains(upto_ms) && *sum <= REQUESTS_MAX
                     })
@@ -271,7 +273,7 @@ mod tests {
             kinds: vec![RequestStats {
                 kind: "place_bid".to_owned(),
                 failed: 1,
-                answered: vec![(10, 3), (60_000, 1)],
+                latency_buckets: vec![(10, 3), (60_000, 1)],
             }],
         }
     }
@@ -322,12 +324,14 @@ mod tests {
             }),
             ("no request", |hour| {
                 hour.kinds[0].failed = 0;
-                hour.kinds[0].answered.clear();
+                hour.kinds[0].latency_buckets.clear();
             }),
             ("failures", |hour| hour.kinds[0].failed = u64::MAX),
-            ("answers", |hour| hour.kinds[0].answered[0].1 = u64::MAX),
-            ("a step", |hour| hour.kinds[0].answered[1].0 = 60_001),
-            ("steps", |hour| hour.kinds[0].answered[1].0 = 10),
+            ("answers", |hour| {
+                hour.kinds[0].latency_buckets[0].1 = u64::MAX
+            }),
+            ("a step", |hour| hour.kinds[0].latency_buckets[1].0 = 60_001),
+            ("steps", |hour| hour.kinds[0].latency_buckets[1].0 = 10),
         ];
         for (what, spoil) in wrong {
             let mut spoilt = hour();

@@ -166,12 +166,12 @@ pub(crate) fn served(
     hour: i64,
     kind: &'static str,
     failed: u64,
-    answered: &[(u32, u64)],
+    latency_buckets: &[(u32, u64)],
 ) -> (u64, RequestStats) {
     let served = RequestStats {
         kind: kind.to_owned(),
         failed,
-        answered: answered.to_vec(),
+        latency_buckets: latency_buckets.to_vec(),
     };
     (NINE_MS.saturating_add_signed(hour * 3_600_000), served)
 }

@@ -34,7 +34,7 @@ pub(super) fn command(random: &mut Random, bidder: UserId, log: Option<&Log>) ->
         None => creation(),
         Some(rings) => match random.pick(&rings) {
             None => catalogue(),
-            Some(ring) => match ring.now {
+            Some(ring) => match ring.current_lot {
                 None => before_first_lot(random, bidder, ring),
                 Some(now) => match now.live.map(|live| live.phase) {
                     Some(LivePhase::Waiting | LivePhase::Closed) | None => {

@@ -78,8 +78,10 @@ impl OutcomeCounts {
                 _ => {}
             },
             Ok(Done::Saleroom(saleroom::Done::Ring(ring))) => {
-                self.live_lots_sold +=
-                    u64::from(ring.now.is_some_and(|now| now.state == LotState::Sold));
+                self.live_lots_sold += u64::from(
+                    ring.current_lot
+                        .is_some_and(|now| now.state == LotState::Sold),
+                );
             }
             Ok(Done::Saleroom(saleroom::Done::Lot(now))) => {
                 self.results_changed += u64::from(now.state == LotState::Sold);

@@ -143,7 +143,7 @@ impl LiveLots {
             (C::ChangeBuyer(request), D::Lot(now)) => (request.sale_id, Some(*now)),
             (C::SellLot(request), D::Lot(now)) => (request.sale_id, Some(*now)),
             (C::BidLive(bid), D::LiveBid(result)) => (bid.sent.sale_id, Some(result.now)),
-            (C::RunRing(request), D::Ring(ring)) => (request.sale_id, ring.now),
+            (C::RunRing(request), D::Ring(ring)) => (request.sale_id, ring.current_lot),
             _ => return Ok(()),
         };
         let Some(now) = now.filter(|now| now.live.is_some()) else {

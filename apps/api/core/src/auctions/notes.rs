@@ -64,8 +64,8 @@ impl std::fmt::Debug for NoteSigner {
 
 impl NoteSigner {
     #[must_use]
-    pub fn new(ticket_key: &KeyRing) -> Self {
-        let seeds = ticket_key.map(|key| derive_key(key, "spacegrid receipts"));
+    pub fn new(master_key: &KeyRing) -> Self {
+        let seeds = master_key.map(|key| derive_key(key, "spacegrid receipts"));
         let others = seeds.all().filter(|seed| *seed != seeds.signing());
         let keys = [seeds.signing()].into_iter().chain(others);
         let keys = keys.map(|seed| ReceiptKey {

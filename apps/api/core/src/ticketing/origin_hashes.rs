@@ -12,9 +12,9 @@ pub struct Origins {
 }
 
 impl Origins {
-    pub(crate) fn new(ticket_key: &[u8; 32]) -> Self {
+    pub(crate) fn new(master_key: &[u8; 32]) -> Self {
         // Another seed than that of idempotency keys, whose input a client chooses.
-        let seed = ticket_key.map(|byte| !byte);
+        let seed = master_key.map(|byte| !byte);
         Self {
             secret: KeySecret::derive(&seed),
             sends_mail: AtomicBool::new(false),

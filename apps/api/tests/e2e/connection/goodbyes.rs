@@ -184,7 +184,7 @@ async fn trusted_mode_refuses_other_addresses() {
             admin_token: AdminToken::random().expect("random bytes"),
         },
         settings: GatewaySettings::default(),
-        ticket_key: [7; 32].into(),
+        master_key: [7; 32].into(),
         mode: Mode::Trusted,
     });
     assert!(matches!(started, Err(GatewayError::NotLoopback(_))));

@@ -176,7 +176,7 @@ async fn trusted_mode_listens_to_this_machine_only() {
             admin_token: gateway::AdminToken::random().expect("random bytes"),
         },
         settings: GatewaySettings::default(),
-        ticket_key: [7; 32].into(),
+        master_key: [7; 32].into(),
         mode: Mode::Trusted,
     });
     assert!(matches!(started, Err(GatewayError::NotLoopback(_))));

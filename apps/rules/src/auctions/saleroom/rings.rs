@@ -91,7 +91,7 @@ impl Sale {
         RingStatus {
             ring,
             step: self.ring_step(ring),
-            now: self.latest_lot(ring).map(|number| self.lot_now(number)),
+            current_lot: self.latest_lot(ring).map(|number| self.lot_now(number)),
             next: self.waiting_lots(ring).take(NEXT_LISTED_MAX).collect(),
             waiting: self.waiting_lots(ring).count() as u32,
             pace_ms: webcast.pace_ms,

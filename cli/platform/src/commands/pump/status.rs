@@ -6,7 +6,7 @@ use cli_shared::context::Context;
 use cli_shared::output::{table, with_commas};
 use data_pump::archive::{ArchiveReader, PartitionExtent, PartitionReadiness};
 use data_pump::pump::{
-    FenceOutcomes, PartitionControl, WriterErrorKind, WriterState, WriterStatus,
+    CheckpointComparisons, PartitionControl, WriterErrorKind, WriterState, WriterStatus,
 };
 use serde::Serialize;
 
@@ -38,7 +38,8 @@ struct Entry {
     paused: bool,
     paused_by: Option<String>,
     pause_reason: Option<String>,
-    fence: FenceOutcomes,
+    #[serde(rename = "fence")]
+    comparisons: CheckpointComparisons,
     /// `None` if the database could not be queried, or has no log archive.
     archive: Option<Archive>,
     trouble: Option<WriterErrorKind>,
@@ -170,7 +171,8 @@ fn entry(
             .iter()
             .find(|extent| extent.partition.0 == partition)
             .map(Archive::from),
-        fence: status.map_or_else(FenceOutcomes::default, |writer| writer.fence),
+        comparisons: status
+            .map_or_else(CheckpointComparisons::default, |writer| writer.comparisons),
         trouble: status.and_then(|writer| writer.error_kind),
         last_error: status.and_then(|writer| writer.last_error.clone()),
     }
@@ -219,7 +221,7 @@ fn text(document: &Document) -> String {
             dead_lettered,
             format!(
                 "{}/{}/{}",
-                entry.fence.equal, entry.fence.ahead, entry.fence.behind
+                entry.comparisons.equal, entry.comparisons.ahead, entry.comparisons.behind
             ),
             restorable(entry.archive.as_ref()),
             note.unwrap_or_default(),

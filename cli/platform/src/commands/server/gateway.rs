@@ -174,7 +174,7 @@ async fn run_until_end(
             },
             settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
             sections: configuration.gateway.clone(),
-            ticket_key,
+            master_key: ticket_key,
             mode,
         })?;
         gateway.set_starting(true);

@@ -250,7 +250,7 @@ async fn start_gateway(
         topology,
         settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
         sections: configuration.gateway.clone(),
-        ticket_key,
+        master_key: ticket_key,
         mode,
     })?;
     // Not ready until the grid has verified this node's keys.

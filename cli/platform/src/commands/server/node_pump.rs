@@ -145,7 +145,7 @@ pub(crate) fn served(gateway: &Gateway) -> RequestTotals {
         let served = served.map(|of_kind| RequestStats {
             kind: of_kind.kind.to_owned(),
             failed: of_kind.failed,
-            answered: of_kind.answered,
+            latency_buckets: of_kind.latency_buckets,
         });
         served.collect()
     })

@@ -202,8 +202,8 @@ pub struct RingStatus {
     /// The value for the clerk's next action: the `step` of `now`, or 0 before the first lot.
     pub step: u64,
     /// The lot that was opened last. It may be closed by now.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub now: Option<LotNow>,
+    #[serde(rename = "now", default, skip_serializing_if = "Option::is_none")]
+    pub current_lot: Option<LotNow>,
     /// The numbers of the next waiting lots, at most 10, in the order in which `open` takes them.
     pub next: Vec<u32>,
     /// The number of waiting lots.
