@@ -115,7 +115,7 @@ pub fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: bool) -
 }
 
 /// The routes under `/v1/` that are not calls.
-static ROUTE_RULES: &[RouteRule] = &[
+pub static ROUTE_RULES: &[RouteRule] = &[
     (Method::GET, "/v1/login", Action::SEE_PUBLIC),
     (Method::POST, "/v1/login/tokens", Action::SEE_PUBLIC),
     (Method::POST, "/v1/ws-tickets", Action::OWN_SESSION),

@@ -69,7 +69,7 @@ impl Roles {
     }
 
     /// The names of the roles in this set, each once: `app_roles` may repeat roles of the SDK.
-    pub(crate) fn names(self, app_roles: &[Role]) -> Vec<String> {
+    pub fn names(self, app_roles: &[Role]) -> Vec<String> {
         let built_in = SdkRole::ALL.into_iter().map(Role::sdk);
         let mut known: Vec<Role> = built_in.chain(GATEWAY_ROLES).collect();
         for role in app_roles {

@@ -7,6 +7,7 @@ mod admin;
 mod asyncapi;
 mod openapi;
 mod platform;
+mod roles;
 mod schemas;
 mod typescript;
 
@@ -58,6 +59,13 @@ fn api_documents_match_the_call_table() {
     check_both("openapi.json", openapi::amend);
     check_both("asyncapi.json", asyncapi::amend);
     check("client/npm/calls.d.ts", &typescript::types(&described));
+}
+
+#[test]
+fn the_manuals_table_of_roles_matches_the_call_table() {
+    let name = "docs/operating/identity.md";
+    let page = std::fs::read_to_string(Path::new(ROOT).join(name)).expect("the page");
+    check(name, &roles::amend(&page));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Checks the permission tables of `docs/operating/identity.md` against a gateway: every call, with every role, over HTTP and
+//! Checks the table of roles in `docs/operating/identity.md` against a gateway: every call, with every role, over HTTP and
 //! WebSocket.
 
 use reqwest::Method;
@@ -11,11 +11,11 @@ use crate::harness::{Grid, auction_body, event_body, person, text};
 
 const DOCUMENT: &str = include_str!("../../../../../docs/operating/identity.md");
 
-/// The table's columns, each with the roles of its accounts.
+/// The kinds of caller, each with the roles of its accounts.
 const COLUMNS: [(&str, &[&str]); 9] = [
-    ("nobody", &[]),
-    ("mail's link", &[]),
-    ("no account", &[]),
+    ("no login", &[]),
+    ("an emailed link", &[]),
+    ("a guest", &[]),
     ("account", &["none"]),
     ("bidder", &["bidder"]),
     ("cashier", &["cashier"]),
@@ -24,7 +24,7 @@ const COLUMNS: [(&str, &[&str]); 9] = [
     ("manager, admin", &["manager", "admin"]),
 ];
 
-/// A row of both tables.
+/// Who may send some requests.
 struct Row {
     /// By column: empty, `yes`, `own`, `staff`, `any` or `code`.
     cells: Vec<&'static str>,
@@ -32,32 +32,77 @@ struct Row {
     calls: Vec<&'static str>,
 }
 
-/// The document's two tables, joined on their first columns.
+/// The meaning of a row's first cell for each column.
+fn cells_of(callers: &str) -> Vec<&'static str> {
+    let for_all = callers.starts_with("everyone");
+    let for_users = for_all || callers.starts_with("logged-in users");
+    let has = |role: &str| for_users || callers.contains(&format!("`{role}`"));
+    let yes_if = |is_allowed: bool| if is_allowed { "yes" } else { "" };
+    let without_login = for_all || callers.contains("without a login");
+    let by_link = match without_login || callers.contains("emailed link") {
+        false if has("buyer") => "code",
+        is_allowed => yes_if(is_allowed),
+    };
+    let of_accounts = COLUMNS
+        .iter()
+        .filter_map(|(_, roles)| Some(yes_if(has(roles.first()?))));
+    let of_others = [yes_if(without_login), by_link, yes_if(has("buyer"))];
+    of_others.into_iter().chain(of_accounts).collect()
+}
+
 fn table() -> Vec<Row> {
-    let mut sections = DOCUMENT.split("\n## ");
-    let section = sections.find(|text| text.starts_with("Roles\n"));
-    let rows = section.expect("a section").lines();
-    let rows = rows.filter(|line| line.starts_with('|'));
-    let rows = rows.map(|line| line.trim_matches('|').split('|').map(str::trim));
-    let rows: Vec<Vec<&'static str>> = rows.map(Iterator::collect).collect();
-    assert_eq!(rows[0][1..], COLUMNS.map(|(name, _)| name));
-    let second = rows.iter().position(|row| row.len() == 2);
-    let (people, calls) = rows.split_at(second.expect("the table of calls"));
-    assert_eq!(people.len(), calls.len());
-    let both = people.iter().zip(calls).skip(2);
-    both.map(|(people, calls)| {
-        assert_eq!(people[0].trim_end_matches([' ', '¹', '²', '³']), calls[0]);
+    let (_, rest) = DOCUMENT.split_once("| who may call |").expect("the table");
+    let rows = rest
+        .lines()
+        .skip(2)
+        .take_while(|line| line.starts_with('|'));
+    let row = |line: &'static str| {
+        let (callers, calls) = line[2..].split_once(" | ").expect("two cells");
+        let names = calls.split('`').skip(1).step_by(2);
         Row {
-            cells: people[1..].to_vec(),
-            calls: calls[1].split('`').skip(1).step_by(2).collect(),
+            cells: cells_of(callers),
+            calls: names
+                .map(|name| {
+                    name.split("{*")
+                        .next()
+                        .unwrap_or(name)
+                        .trim_end_matches('*')
+                })
+                .collect(),
         }
-    })
-    .collect()
+    };
+    rows.map(row).collect()
+}
+
+/// The requests that an event or an auction restricts further, as the text below the table says.
+fn restricted_by_entities() -> Vec<Row> {
+    let row = |cells: &'static str, calls: &'static str| Row {
+        cells: cells.split(',').collect(),
+        calls: calls.split(", ").collect(),
+    };
+    vec![
+        row(",,,,own,,,,", "withdraw_bid"),
+        row(
+            ",,,,,,,own,any",
+            "POST /v1/auctions/{id}, POST /v1/events/{id}, add_date",
+        ),
+        row(
+            ",code,staff,staff,staff,staff,staff,own,any",
+            "event_office, edit_event, edit_hall, find_event_staff, event_figures, event_origins, remove_origin, find_orders, sell_at_counter, move_ticket, send_tickets, GET /v1/events/{id}/orders, set_returns, set_payments, set_time_zone, move_event, cancel_event, delete_event, event_orders, refund_order, retry_refunds, settle_refund",
+        ),
+        row(",code,staff,staff,staff,staff,any,own,any", "check_in"),
+        row(",code,staff,staff,staff,staff,own,own,any", "undo_check_in"),
+    ]
 }
 
 /// The row of a request: the one that names its call, or else has the longest prefix of its path.
-fn row_of<'a>(table: &'a [Row], name: &str, address: &str) -> &'a Row {
+fn row_of<'a>(table: &'a [Row], name: &str, address: &str) -> Option<&'a Row> {
     // The document may use the released or the standard name and path.
+    let name = match name {
+        // The call's fields are in its path.
+        "command_unit_entity" => "unit_command",
+        name => name,
+    };
     let call = app_api::CALLS.named(name);
     let names = [name, call.map_or(name, |call| call.standard_name())];
     let standard = match call {
@@ -80,10 +125,7 @@ fn row_of<'a>(table: &'a [Row], name: &str, address: &str) -> &'a Row {
             .max_by_key(length)
             .filter(|row| length(row) > Some(0))
     };
-    let found = named.or_else(nearest);
-    found.unwrap_or_else(|| {
-        panic!("docs/operating/identity.md does not say who may {name} {address}")
-    })
+    named.or_else(nearest)
 }
 
 /// Every request in the gateway's API description: its message name, method and path.
@@ -216,7 +258,8 @@ impl Caller {
         denials
     }
 
-    fn check(&self, row: &Row, what: &str, denial: &str) {
+    fn check(&self, row: Option<&Row>, what: &str, denial: &str) {
+        let row = row.unwrap_or_else(|| panic!("the table of roles lacks {what}"));
         let expected = match (row.cells[self.column], self.column) {
             ("", 0) => "unauthenticated",
             ("", _) => "role",
@@ -363,17 +406,6 @@ async fn every_role_has_exactly_the_documented_permissions() {
             caller.check(row_of(&table, name, &address), &address, &denial);
         }
     }
-    for row in &table {
-        for call in &row.calls {
-            let released = app_api::CALLS.named(call).map_or(*call, |call| call.name);
-            let address = call.replace("/payment-webhooks", "/payment-news");
-            let is_there = names.iter().any(|name| name == released)
-                || requests
-                    .iter()
-                    .any(|(_, method, path)| format!("{method} {path}").starts_with(&address));
-            assert!(is_there, "there is no {call}");
-        }
-    }
     grid.stop().await;
 }
 
@@ -451,14 +483,19 @@ impl Fixture {
 async fn a_permission_documented_as_own_excludes_other_users_with_the_role() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
-    let table = table();
+    let (by_role, table) = (table(), restricted_by_entities());
     let (requests, names) = (requests(&grid).await, messages(&grid).await);
     let mut tried = 0;
     for (name, method, path) in &requests {
-        let row = row_of(&table, name, &format!("{method} {path}"));
-        if !row.cells.contains(&"own") {
+        // Holds, bids and queues are below the same paths, and belong to their own callers.
+        let address = format!("{method} {path}");
+        let is_for_hosts =
+            row_of(&by_role, name, &address).is_some_and(|row| row.cells[4].is_empty());
+        let found = row_of(&table, name, &address)
+            .filter(|row| is_for_hosts || !row.calls[0].contains('/'));
+        let Some(row) = found else {
             continue;
-        }
+        };
         // A rejected request changes nothing, so all non-owners share one fixture.
         let others = Fixture::new(&grid, name).await;
         for (column, (_, roles)) in COLUMNS.iter().enumerate() {
