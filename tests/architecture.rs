@@ -5,6 +5,8 @@
 mod builds;
 #[path = "architecture/jobs.rs"]
 mod jobs;
+#[path = "architecture/seam.rs"]
+mod seam;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

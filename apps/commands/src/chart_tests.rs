@@ -106,7 +106,7 @@ fn incomparable_or_too_many_series_are_rejected() {
     let empty = svg(report("sales_by_minute"), &table(SALES, &[]));
     assert!(matches!(empty, Err(ChartError::Empty)));
     let none = svg(report("pump_lag"), &table("partition", &["0"]));
-    assert!(matches!(none, Err(ChartError::NoPicture(_))));
+    assert!(matches!(none, Err(ChartError::NoChart(_))));
     let malformed = table(SALES, &["Event|yesterday|1|a"]);
     let malformed = svg(report("sales_by_minute"), &malformed);
     assert!(matches!(malformed, Err(ChartError::Unreadable(_))));

@@ -17,7 +17,7 @@ const TEXT_BYTES_MAX: usize = 254;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProfileClaims {
     pub name: Option<String>,
-    pub mail: Option<String>,
+    pub email: Option<String>,
     /// Whether the provider has verified the email address.
     pub is_proven: bool,
 }
@@ -44,8 +44,8 @@ impl ProfileClaimsCache {
                 .contains(&text.len())
                 .then(|| text.to_owned())
         };
-        let (name, mail) = (text("name"), text("email"));
-        if name.is_none() && mail.is_none() {
+        let (name, email) = (text("name"), text("email"));
+        if name.is_none() && email.is_none() {
             return None;
         }
         // Some providers send this boolean as a string.
@@ -54,7 +54,7 @@ impl ProfileClaimsCache {
             .is_some_and(|value| *value == Value::Bool(true) || value.as_str() == Some("true"));
         let profile_claims = ProfileClaims {
             name,
-            mail,
+            email,
             is_proven,
         };
         self.insert(user, &profile_claims);

@@ -50,7 +50,7 @@ pub(super) async fn mergeable_user(
         let known = identity
             .profile_claims(user)
             .filter(|known| known.is_proven);
-        let is_theirs = is_same_address(known.and_then(|known| known.mail));
+        let is_theirs = is_same_address(known.and_then(|known| known.email));
         (is_theirs, Some(naming.at_provider(user)))
     };
     if !is_theirs {

@@ -72,7 +72,7 @@ pub(crate) async fn complete(
     person::check(&set).map_err(refused)?;
     let known = shared.identity.profile_claims(by);
     let known = known.filter(|known| known.is_proven);
-    let proven = known.and_then(|known| person::parse_email(&known.mail?));
+    let proven = known.and_then(|known| person::parse_email(&known.email?));
     let wanted = set.mail.as_deref().and_then(person::parse_email);
     let is_proven = proven.is_some() && proven == wanted;
     set.is_proven = Some(is_proven);

@@ -148,7 +148,7 @@ pub(super) async fn register(
     if shared.grid.client.feature_level() >= LEVEL_PERSONS {
         // An address that is only typed could be anybody's.
         let claims = shared.identity.profile_claims(user);
-        let proven = claims.filter(|it| it.is_proven).and_then(|it| it.mail);
+        let proven = claims.filter(|it| it.is_proven).and_then(|it| it.email);
         enrol.address = profile::of(shared.app_grid(), user).await?.mail.or(proven);
         let similar = similar_accounts(
             shared,

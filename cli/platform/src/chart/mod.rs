@@ -19,7 +19,7 @@ pub const BARS_MAX: usize = 60;
 pub enum ChartError {
     /// The report defines no chart.
     #[error("the report `{0}` has no chart; `grid report` lists those that do")]
-    NoPicture(&'static str),
+    NoChart(&'static str),
     /// There is no data yet, or none that matches the filters.
     #[error("the report has no rows to draw")]
     Empty,
@@ -55,7 +55,7 @@ fn checked(
     report: &'static Report,
     table: &ReportTable,
 ) -> Result<(Chart, &'static str), ChartError> {
-    let chart = report.chart.ok_or(ChartError::NoPicture(report.name))?;
+    let chart = report.chart.ok_or(ChartError::NoChart(report.name))?;
     let hint = report.filters.first().map_or("since", |filter| filter.name);
     if table.is_truncated {
         return Err(ChartError::TooMany {

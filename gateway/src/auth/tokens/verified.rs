@@ -39,7 +39,7 @@ pub(super) struct Verified {
 
 impl Verified {
     fn bytes(&self) -> usize {
-        let texts = self.profile.iter().flat_map(|of| [&of.name, &of.mail]);
+        let texts = self.profile.iter().flat_map(|of| [&of.name, &of.email]);
         size_of::<Self>() + texts.flatten().map(String::len).sum::<usize>()
     }
 }

@@ -72,7 +72,7 @@ impl Class {
 pub(crate) struct Admission {
     pub(super) queue: RunQueue,
     /// The users whose requests count as finishing.
-    buyers: Allowances,
+    finishing: Allowances,
     /// The addresses that have had a visitor's turn. Nothing else is known before a handshake, and a page's request has no token.
     visitors: Allowances,
     waiting_visitors_max: u64,
@@ -91,7 +91,7 @@ impl Admission {
         let counter = |work| metrics::counter!("gateway_shed_total", "work" => work);
         Self {
             queue: RunQueue::new(threads as u64),
-            buyers: Allowances::new(),
+            finishing: Allowances::new(),
             visitors: Allowances::new(),
             waiting_visitors_max: (connections_max as u64).div_ceil(VISITOR_SLOTS_DIVISOR),
             overload_rejections: AtomicU64::new(0),
@@ -111,11 +111,11 @@ impl Admission {
 
     /// Replaces the user's priority for this reason. A `lifetime` of zero ends it.
     pub(crate) fn prioritise(&self, user: UserId, reason: Uuid, lifetime: Duration) {
-        self.buyers.grant(user.0.as_u128(), reason, lifetime);
+        self.finishing.grant(user.0.as_u128(), reason, lifetime);
     }
 
     pub(crate) fn has_priority(&self, user: UserId) -> bool {
-        self.buyers.is_granted(user.0.as_u128())
+        self.finishing.is_granted(user.0.as_u128())
     }
 
     /// Waits for the turn that begins a visit, which cannot be told when to return: a TLS handshake, or a page behind a proxy. A
@@ -158,7 +158,7 @@ impl Admission {
         if delay.is_zero() && self.overload_rejections.load(Ordering::Relaxed) > 0 {
             self.overload_rejections.store(0, Ordering::Relaxed);
         }
-        if delay < delay_max || user.is_some_and(|user| self.buyers.take(user.0.as_u128())) {
+        if delay < delay_max || user.is_some_and(|user| self.finishing.take(user.0.as_u128())) {
             return Ok(());
         }
         let count = self.overload_rejections.fetch_add(1, Ordering::Relaxed);

@@ -264,7 +264,7 @@ fn run_query(context: CallContext<'_>, query: DomainQuery) -> Pending<'_, Box<Ra
                 let login = context.shared.identity.profile_claims(by.user);
                 let login = login.map(|known| person::LoginProfile {
                     name: known.name,
-                    mail: known.mail,
+                    mail: known.email,
                 });
                 Answer::Person(person::Answer::Person(person::Person { login, ..returned }))
             }

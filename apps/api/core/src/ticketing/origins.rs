@@ -107,7 +107,7 @@ impl SecondAttempt {
 async fn confirmed_mail(context: CallContext<'_>) -> Result<Option<String>, Failure> {
     let user = context.by.user();
     let claims = context.shared.identity.profile_claims(user);
-    if let Some(mail) = claims.filter(|it| it.is_proven).and_then(|it| it.mail) {
+    if let Some(mail) = claims.filter(|it| it.is_proven).and_then(|it| it.email) {
         return Ok(Some(mail));
     }
     let by = on_own_behalf(user);

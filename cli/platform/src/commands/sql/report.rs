@@ -255,7 +255,7 @@ fn drawable(
     Selection::default().check(sql, name).map_err(failure)?;
     let report = sql.report(name).context("no such report")?;
     if report.chart.is_none() {
-        return Err(Failure::Usage(ChartError::NoPicture(report.name).to_string()).into());
+        return Err(Failure::Usage(ChartError::NoChart(report.name).to_string()).into());
     }
     if file.extension().is_none_or(|extension| extension != "svg") {
         let text = format!(
