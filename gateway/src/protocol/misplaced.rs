@@ -120,7 +120,13 @@ impl<'a> EffectiveRequest<'a> {
         let mut result = Ok(());
         each_field(unread, &mut |name, value| {
             if result.is_ok() && value != "null" {
-                result = self.check_field((name, value), || given.get(name).copied());
+                let last = || given.get(name).copied();
+                result = self.check_field((name, value), last).map_err(|error| {
+                    match unread == self.json && last().is_some_and(|last| !is_same(value, last)) {
+                        true => format!("`{name}` has two different values: send it once"),
+                        false => error,
+                    }
+                });
             }
         });
         result
@@ -249,5 +255,19 @@ pub(crate) fn body_as_json(body: &[u8]) -> String {
     {
         true => text.into_owned(),
         false => query_as_json(Some(&text)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_field_is_told_apart_from_a_misplaced_one() {
+        let (known, body) = (KnownFields::named(&["key"]), r#"{"key":"a","key":"b"}"#);
+        let request = EffectiveRequest::new(&known, RequestPart::Body, body);
+        let advice = |unread| request.check(unread).expect_err("a conflict");
+        assert!(advice(body).ends_with("send it once"));
+        assert!(advice(r#"{"key":"c"}"#).ends_with("send it only in the JSON body"));
     }
 }
