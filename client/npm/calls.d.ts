@@ -579,6 +579,8 @@ export type BidLive = {
   amount: Money;
   /** The lot's number in the sale, from 1; not its catalogue label. */
   lot: number;
+  /** Whether the reply should have the bid's signed receipt. `lot_receipts` returns it later in any case. */
+  receipt?: boolean;
   /** The ID of the sale. */
   sale_id: string;
   /** The lot's `step` as the bidder saw it, for the record. */
@@ -593,6 +595,8 @@ export type BidOnLot = {
   lot: number;
   /** For a timed lot: bid as little as needed to lead, up to this amount. The leader can raise it, or lower it to the current price. */
   maximum?: Money | null;
+  /** Whether the reply should have the bid's signed receipt. `lot_receipts` returns it later in any case. */
+  receipt?: boolean;
   /** The ID of the sale. */
   sale_id: string;
 };
@@ -1484,6 +1488,8 @@ export type EnterWrittenBid = {
   maximum: Money;
   /** The bidder's paddle. */
   paddle: number;
+  /** Whether the reply should have the bid's signed receipt. Later, only the paddle's holder can get it. */
+  receipt?: boolean;
   /** The ID of the sale. */
   sale_id: string;
 };
@@ -2363,6 +2369,8 @@ export type LiveBidResult = {
   now: LotNow;
   /** Whether the bid was placed, or why not. */
   outcome: LiveBidOutcome;
+  /** An accepted bid's receipt, as a signed C2SP note, if the request asked for it and the sale `has_receipts`. */
+  receipt?: string;
 };
 
 /** The phase of a live lot. "waiting": The clerk has not opened the lot. It accepts absentee bids. "open": The lot accepts floor, phone and online bids. "fair_warning": Like `open`, but the hammer is about to fall. "paused": The lot accepts no bids until the clerk resumes. "closed": The lot was sold, passed or withdrawn. */
@@ -2445,6 +2453,8 @@ export type LotBidTaken = {
   is_limited?: boolean;
   /** The lot's state after the bid. */
   now: LotNow;
+  /** The bid's receipt, as a signed C2SP note, if the request asked for it and the sale `has_receipts`. Keep it secret: it shows the amount. */
+  receipt?: string;
 };
 
 /** The change to one lot. */
@@ -2634,6 +2644,46 @@ export type LotRead = {
   line: number;
   /** The lot's files among `picture_files`, in order. */
   pictures: Array<string>;
+};
+
+/** A page of a paddle's receipts for one lot. */
+export type LotReceipts = {
+  /** Whether the sale gives receipts. One that was created before feature level 40 does not. */
+  has_receipts: boolean;
+  /** At most 100 signed C2SP notes, oldest first. Each shows its bid's amount, even that of a secret maximum. */
+  receipts: Array<string>;
+  /** The number of receipts on all pages. */
+  total: number;
+};
+
+/** A lot's result, with the root of a Merkle tree over all bids that the lot has accepted. Undone and withdrawn bids stay in it. */
+export type LotSealed = {
+  /** The time of the result. */
+  at: string;
+  /** The ID of the grid that made the seal. A restore changes it. */
+  grid: string;
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** Counts the lot's results from 1. A reopened lot, another buyer and a later sale each get a new seal. */
+  number: number;
+  /** For a sold lot: the hammer price. */
+  price?: Money;
+  /** How many of those bids made a step. The others are a leader's changes of their maximum. */
+  public_bids: number;
+  /** The latest restores during the sale, at most 8, oldest first. */
+  restores?: Array<SaleRestore>;
+  /** The root of their tree, as in RFC 6962. */
+  root: TreeHash;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The number of commitments. */
+  size: number;
+  /** The result. */
+  state: LotState;
+  /** The step of the result. The seal covers its grid's receipts with a lower `step`. */
+  step: number;
+  /** For a sold lot: the buyer's paddle. */
+  winner?: number;
 };
 
 /** The status of a lot. "open": The lot accepts bids once its sale opens. "held_back": The lot accepts no bids and does not end. Existing bids remain valid. "sold": The lot was sold to its leading bidder. "passed": No bid reached the starting price or the reserve. "withdrawn": The auction house withdrew the lot, or took it back from its buyer. "unpaid": The buyer did not pay. */
@@ -4223,6 +4273,32 @@ export type ReadPlan = {
   prices?: Array<CategoryPrice>;
 };
 
+/** A public key for receipts and seals. */
+export type ReceiptKey = {
+  /** Whether the operator has withdrawn the key. It still verifies older notes, but so it would a thief's. */
+  is_withdrawn: boolean;
+  /** The verifier key of C2SP's signed notes: `spacegrid-receipts+ID+KEY`. */
+  key: string;
+};
+
+/** The public keys for receipts and seals. */
+export type ReceiptKeys = {
+  /** The key that signs, followed by earlier and coming ones. */
+  keys: Array<ReceiptKey>;
+};
+
+/** Get the receipts for the caller's bids on a lot. */
+export type ReceiptsQuery = {
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** For staff: get the receipts for the floor and phone bids of this paddle instead. */
+  paddle?: number | null;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The number of receipts to skip. */
+  skip?: number;
+};
+
 /** A webhook endpoint that is notified when requests are solved, closed, cancelled or reopened. */
 export type Receiver = {
   /** The receiver's name, unique at the desk. */
@@ -4807,6 +4883,8 @@ export type SaleCorrections = {
 
 /** A sale without its lots. */
 export type SaleHead = {
+  /** Whether bids get receipts, and results seals. Sales that were created before feature level 40 have none. */
+  has_receipts?: boolean;
   /** The planned end of the last lot, ignoring extensions. After the sale has ended, its actual end. */
   last_end: string;
   /** The number of lots. */
@@ -4863,6 +4941,14 @@ export type SalePeople = {
 export type SalePeopleQuery = {
   /** The ID of the sale. */
   sale_id: string;
+};
+
+/** A restore, which may have lost the last bids before it. */
+export type SaleRestore = {
+  /** The restore kept all of that grid's bids before this time. */
+  complete_until: string;
+  /** The ID of the grid whose state was restored. */
+  from_grid: string;
 };
 
 /** A ring of a sale. */
@@ -4956,6 +5042,33 @@ export type SaleTerms = {
   /** The sale's title. */
   title: string;
 };
+
+/** A lot's latest seal. */
+export type SealPage = {
+  /** At most 2,048 of the seal's commitments, in the order of the bids. */
+  commitments?: Array<TreeHash>;
+  /** The same as a signed C2SP checkpoint. */
+  note?: string;
+  /** The seal's content. */
+  seal?: LotSealed;
+  /** The other fields are present only for `sealed`. */
+  status: SealStatus;
+};
+
+/** Get the seal of a lot's result, and a page of its commitments. */
+export type SealQuery = {
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** With `stale`, the response may be half a second old, and is the one that a visitor without a login gets. */
+  read?: "latest" | "stale";
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The number of commitments to skip. */
+  skip?: number;
+};
+
+/** Whether a lot has a seal. "sealed": The lot has a result. "not_yet": The lot has no result yet, or was reopened. "no_seal": The lot has no seal, and gets none: its sale was created before feature level 40, or invoices a single auction. */
+export type SealStatus = "sealed" | "not_yet" | "no_seal";
 
 /** A change to a section, a row, or some seats of a row. */
 export type SeatChange = {
@@ -6236,6 +6349,9 @@ export type Transfer = {
   to: string;
 };
 
+/** A SHA-256 hash, in hex. */
+export type TreeHash = string;
+
 /** Undo a check-in, for example after a scanner was tested. Allowed for the user who made the check-in and for the users who run the event. */
 export type UndoLetIn = {
   /** The ID of the event. */
@@ -6728,6 +6844,8 @@ export interface Calls {
   look_again: { sent: LookAgain; answer: Order };
   lot: { sent: AskLot; answer: LotPage };
   lot_cost: { sent: AskLotCost; answer: LotCost };
+  lot_receipts: { sent: ReceiptsQuery; answer: LotReceipts };
+  lot_seal: { sent: SealQuery; answer: SealPage };
   mark_read: { sent: MarkRead; answer: ChatPosition };
   mark_sellers_paid: { sent: MarkSellersPaid; answer: ConsignorNumbers };
   move_event: { sent: MoveEvent; answer: SaleRules };
@@ -6820,6 +6938,7 @@ export interface Calls {
   read_lots: { sent: ReadLots; answer: LotsRead };
   read_news: { sent: ReadNews; answer: PersonSaved };
   read_plan: { sent: ReadPlan; answer: HallPlan };
+  receipt_keys: { sent: undefined; answer: ReceiptKeys };
   record_payment: { sent: RecordPayment; answer: InvoiceStatus };
   record_withdrawal: { sent: RecordWithdrawal; answer: Moved };
   refund_order: { sent: RefundOrder; answer: Order };
