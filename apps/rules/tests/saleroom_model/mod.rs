@@ -10,7 +10,7 @@ mod scenario;
 
 use std::fmt::Debug;
 
-use app_rules::auctions::saleroom::{Answer, Change, Done, LotNow, Rejection, SaleStage};
+use app_rules::auctions::saleroom::{Answer, Change, Done, LotNow, Rejection, SaleStage, TreeHash};
 use app_rules::{Named, domains};
 use grid_core::Space as _;
 
@@ -114,6 +114,22 @@ fn check_catalogue(real: &RealSale<'_>, model: &Sale<'_>) -> Result<(), String> 
     check_eq("the catalogue", &lots, &expected)
 }
 
+/// Commitments and their root cover the maximums behind secret salts. Their number and their moments must still be the same.
+fn clear_salted_hashes(effects: &mut Effects) {
+    const BLANK: TreeHash = TreeHash([0; 32]);
+    for change in &mut effects.changes {
+        if let app_rules::Change::Domain(Named(domain_change)) = change
+            && let domains::DomainChange::Saleroom(change) = &mut **domain_change
+        {
+            match change {
+                Change::Committed(recorded) => recorded.commitments.fill(BLANK),
+                Change::Sealed(seal) => seal.root = BLANK,
+                _ => {}
+            }
+        }
+    }
+}
+
 /// Runs a sequence again with its hidden maximums raised: no other bidder may see a difference. Returns whether there were any.
 fn check_secrecy(
     model: &Sale<'_>,
@@ -135,7 +151,7 @@ fn check_secrecy(
         return Ok(false);
     }
     let mut second = RealSale::new(model.terms);
-    for (index, (action, before)) in others.iter().zip(first_effects).enumerate() {
+    for (index, (action, mut before)) in others.iter().zip(first_effects).enumerate() {
         let mut effects = second.apply(*action);
         // Its owner learns whether their limit has room for it.
         if let (Some(Ok(Done::Bid(own))), Some(Ok(Done::Bid(was)))) =
@@ -144,6 +160,8 @@ fn check_secrecy(
         {
             own.is_limited = was.is_limited;
         }
+        clear_salted_hashes(&mut effects);
+        clear_salted_hashes(&mut before);
         check_eq("the outcome", &effects, &before).map_err(|message| {
             format!("with higher maximums at {raised:?}, act {index}: {message}")
         })?;
