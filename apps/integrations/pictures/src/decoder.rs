@@ -62,7 +62,7 @@ fn decode(file: &[u8], side_px: u32) -> Result<Decoded, PictureError> {
             (0, b"<svg", "SVG"),
         ];
         let other = others.iter().find(|(at, mark, _)| has(*at, mark));
-        return Err(other.map_or(PictureError::NoChart, |(_, _, kind)| {
+        return Err(other.map_or(PictureError::NoPicture, |(_, _, kind)| {
             PictureError::OtherKind(kind)
         }));
     };
@@ -83,7 +83,9 @@ fn decode_whole(mut decoder: Box<dyn ImageDecoder + '_>) -> Result<Decoded, Pict
     unpacked.map_err(|error| damaged(&error))?;
     let pixels = RgbImage::from_raw(width, height, on_white(samples, colours));
     Ok(Decoded {
-        pixels: pixels.filter(|_| bytes > 0).ok_or(PictureError::NoChart)?,
+        pixels: pixels
+            .filter(|_| bytes > 0)
+            .ok_or(PictureError::NoPicture)?,
         orientation,
         profile,
     })

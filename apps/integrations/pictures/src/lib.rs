@@ -45,7 +45,7 @@ pub enum PictureError {
     OtherKind(&'static str),
     /// The first bytes match no known format.
     #[error("the file is no picture: send a JPEG, PNG or WebP file as it is")]
-    NoChart,
+    NoPicture,
     /// The format is known, but decoding failed.
     #[error("the picture is damaged or cut off: open it and save it again ({0})")]
     Damaged(String),

@@ -131,8 +131,8 @@ fn a_rejection_names_its_cause() {
         rejection(b"\0\0\0\x18ftypheic"),
         PictureError::OtherKind("HEIC")
     );
-    assert_eq!(rejection(b""), PictureError::NoChart);
-    assert_eq!(rejection(b"<html>"), PictureError::NoChart);
+    assert_eq!(rejection(b""), PictureError::NoPicture);
+    assert_eq!(rejection(b"<html>"), PictureError::NoPicture);
     let preview = photograph(8, 8, |_| ());
     let whole = photograph(64, 64, |to| to.add_exif_metadata(&preview).expect("fits"));
     for length in [30, whole.len() - 20] {

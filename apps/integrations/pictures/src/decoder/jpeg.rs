@@ -54,8 +54,8 @@ pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, PictureError>
         .set_max_height(usize::MAX);
     let mut decoder = JpegDecoder::new_with_options(ZCursor::new(file), options);
     decoder.decode_headers().map_err(damaged)?;
-    let (width, height) = decoder.dimensions().ok_or(PictureError::NoChart)?;
-    let source = decoder.input_colorspace().ok_or(PictureError::NoChart)?;
+    let (width, height) = decoder.dimensions().ok_or(PictureError::NoPicture)?;
+    let source = decoder.input_colorspace().ok_or(PictureError::NoPicture)?;
     let is_cmyk = matches!(source, ColorSpace::CMYK | ColorSpace::YCCK);
     let target = if is_cmyk {
         ColorSpace::CMYK
@@ -78,7 +78,9 @@ pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, PictureError>
         Some(false) => 0,
         _ => 2 * pixels * source.num_components() as u64,
     };
-    let bytes = decoder.output_buffer_size().ok_or(PictureError::NoChart)?;
+    let bytes = decoder
+        .output_buffer_size()
+        .ok_or(PictureError::NoPicture)?;
     // A lossless JPEG has no coefficients to scale, and is held at full size with wider samples.
     let is_scalable = decoder.scaled_dimensions(JpegScale::Half).is_some();
     let bytes_max = if is_scalable {
@@ -93,7 +95,7 @@ pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, PictureError>
     let (width, height) = decoder
         .output_dimensions()
         .filter(|_| bytes > 0)
-        .ok_or(PictureError::NoChart)?;
+        .ok_or(PictureError::NoPicture)?;
     let orientation = decoder
         .exif()
         .and_then(|exif| Orientation::from_exif_chunk(exif));
@@ -106,7 +108,7 @@ pub(super) fn decode(file: &[u8], side_px: u32) -> Result<Decoded, PictureError>
     }
     Ok(Decoded {
         pixels: RgbImage::from_raw(width as u32, height as u32, samples)
-            .ok_or(PictureError::NoChart)?,
+            .ok_or(PictureError::NoPicture)?,
         orientation: orientation.unwrap_or(Orientation::NoTransforms),
         profile,
     })
