@@ -2,6 +2,8 @@
 //!
 //! A bucket is stored as the time at which it is full again, so a full bucket needs no entry.
 
+use std::sync::OnceLock;
+
 use grid_core::FixedHashMap;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
@@ -120,6 +122,25 @@ impl Counters {
     }
 }
 
+/// The counters of each meter, in the order of first use, so that the busiest come first. Meters are constants of the program,
+/// which bounds the list.
+#[derive(Debug, Default)]
+pub(super) struct CountersByMeter(OnceLock<Box<(&'static str, Counters, Self)>>);
+
+impl CountersByMeter {
+    pub(super) fn of(&self, meter: &'static str) -> &Counters {
+        let mut list = self;
+        loop {
+            let new = || Box::new((meter, Counters::default(), Self::default()));
+            let (name, counters, rest) = &**list.0.get_or_init(new);
+            if *name == meter {
+                return counters;
+            }
+            list = rest;
+        }
+    }
+}
+
 /// Drops all full buckets, and at least a quarter of the shard so that sweeps are rare.
 fn drop_least_used(buckets: &mut FixedHashMap<u64, u64>, now_ns: u64) {
     let mut times: Vec<u64> = buckets.values().copied().collect();
@@ -154,6 +175,17 @@ mod tests {
         assert_eq!(drain(&counters, &debits, PERIOD_NS / 2), 1);
         assert_eq!(drain(&counters, &debits, 9 * PERIOD_NS), 6);
         assert!(Debit::new((Scope::Total, 0), 1, (0, PERIOD_NS)).is_none());
+    }
+
+    #[test]
+    fn each_of_many_meters_has_buckets_of_its_own() {
+        let (meters, debits) = (CountersByMeter::default(), [debit(Scope::Account, 1, 6)]);
+        let names: Vec<&str> = (0..100).map(|at| &*format!("meter {at}").leak()).collect();
+        for expected in [6, 0] {
+            for name in &names {
+                assert_eq!(drain(meters.of(name), &debits, 0), expected, "{name}");
+            }
+        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use grid_config::{QuotaLimits, QuotaSettings};
 
-use super::HOUR_S;
+pub(super) const HOUR_S: u64 = 3_600;
 
 /// A counted resource.
 #[derive(Clone, Copy, Debug)]

@@ -13,7 +13,6 @@ mod meter;
 mod metered;
 
 use std::net::IpAddr;
-use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use axum::http::{Extensions, HeaderMap};
@@ -28,17 +27,15 @@ use crate::effects;
 use crate::failure::Failure;
 use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
 use crate::shared::Shared;
-use counters::{Counters, Debit, Exhausted, Scope};
+use counters::{Counters, CountersByMeter, Debit, Exhausted, Scope};
+use meter::HOUR_S;
 pub use meter::Meter;
 pub(crate) use meter::{COMMAND_BYTES, COMMANDS, UNIT_COMMAND_BYTES, UNIT_COMMANDS};
 pub use metered::Quota;
 pub(crate) use metered::{FREE_BYTES, metered};
 
-const HOUR_S: u64 = 3_600;
 /// With a unit's own quota, one address may use as much as this many accounts.
 const ACCOUNTS_PER_ADDRESS: u64 = 10;
-/// Further meters would share the buckets of the last.
-const METERS_MAX: usize = 24;
 
 /// Callers that share the buckets of an address and of the gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -155,8 +152,7 @@ impl Charge<'_> {
 /// The counts of one gateway.
 #[derive(Debug)]
 pub(crate) struct Quotas {
-    /// A meter takes the first free place when it is first used.
-    counters: [(OnceLock<&'static str>, Counters); METERS_MAX],
+    counters: CountersByMeter,
     /// Random, so that callers cannot choose colliding keys.
     seed: u64,
     started: Instant,
@@ -165,18 +161,10 @@ pub(crate) struct Quotas {
 impl Quotas {
     pub(crate) fn new(seed: u64) -> Self {
         Self {
-            counters: Default::default(),
+            counters: CountersByMeter::default(),
             seed,
             started: Instant::now(),
         }
-    }
-
-    fn counters_of(&self, meter: &Meter) -> &Counters {
-        let [others @ .., last] = &self.counters;
-        let own = others
-            .iter()
-            .find(|(name, _)| *name.get_or_init(|| meter.name) == meter.name);
-        &own.unwrap_or(last).1
     }
 
     fn take(
@@ -217,7 +205,7 @@ impl Quotas {
             false => (debits.len(), period_ns),
         };
         let debits: SmallVec<_, _> = debits.into_iter().flatten().take(buckets).collect();
-        let counters = self.counters_of(usage.meter);
+        let counters = self.counters.of(usage.meter.name);
         counters.take(
             &debits,
             capacity_ns,
