@@ -30,19 +30,71 @@ use listings::{bidders, events, holders, items, records};
 
 pub(crate) fn admin_routes() -> AdminRoutes<Arc<Shared>> {
     AdminRoutes::default()
-        .export("/partitions/{partition}/items", items).described("ownedItems", "List a partition's items with their owners.").lists::<ItemView>()
-        .export("/partitions/{partition}/events", events).described("partitionEvents", "List the IDs of a partition's events, drafts included.").lists::<listings::ListedEvent>()
-        .export("/partitions/{partition}/records", records).described("records", "List the current records of a partition, such as wallets and rates.").lists::<RecordView>()
-        .export("/partitions/{partition}/ended", ended::list).described("ended", "List the ended entities of one kind that are still in memory.").query::<ended::EndedQuery>().returns::<Page<Uuid>>()
+        .export("/partitions/{partition}/items", items)
+        .described("ownedItems", "List a partition's items with their owners.")
+        .lists::<ItemView>()
+        .export("/partitions/{partition}/events", events)
+        .described(
+            "partitionEvents",
+            "List the IDs of a partition's events, drafts included.",
+        )
+        .lists::<listings::ListedEvent>()
+        .export("/partitions/{partition}/records", records)
+        .described(
+            "records",
+            "List the current records of a partition, such as wallets and rates.",
+        )
+        .lists::<RecordView>()
+        .export("/partitions/{partition}/ended", ended::list)
+        .described(
+            "ended",
+            "List the ended entities of one kind that are still in memory.",
+        )
+        .query::<ended::EndedQuery>()
+        .returns::<Page<Uuid>>()
         .export(
             "/partitions/{partition}/reconciliation",
             reconciliation::list,
-        ).described("lostPayments", "List the charges, refunds and payouts that a restore has lost.").query::<Paging>().returns::<Page<Item>>()
-        .change("/reconciliation", reconciliation::act).described("reconcile", "After a restore: get the status, book a record, or confirm that all are supplied.").takes::<reconciliation::ActionRequest>()
-        .change("/archive", ended::archive).described("archive", "Archive ended entities: remove them from memory and serve them from the database.").takes::<ended::Archive>().returns::<ended::Archived>()
-        .read("/outbox/backlog", backlog).described("notificationBacklog", "List the partitions whose emails and pushes wait for room in the outbox, or were dropped.").returns::<Vec<PartitionBacklog>>()
-        .export("/events/{id}/holders", holders).described("holders", "List the holds of an event with their buyers, including paid holds, ordered by first seat.").lists::<listings::Holder>()
-        .export("/auctions/{id}/bidders", bidders).described("bidders", "List an auction's bids with their bidders, newest first.").lists::<listings::Bidder>()
+        )
+        .described(
+            "lostPayments",
+            "List the charges, refunds and payouts that a restore has lost.",
+        )
+        .query::<Paging>()
+        .returns::<Page<Item>>()
+        .change("/reconciliation", reconciliation::act)
+        .described(
+            "reconcile",
+            "After a restore: get the status, book a record, or confirm that all are supplied.",
+        )
+        .takes::<reconciliation::ActionRequest>()
+        .change("/archive", ended::archive)
+        .described(
+            "archive",
+            "Archive ended entities: remove them from memory and serve them from the database.",
+        )
+        .takes::<ended::Archive>()
+        .returns::<ended::Archived>()
+        .read("/outbox/backlog", backlog)
+        .described(
+            "notificationBacklog",
+            "List the partitions whose emails and pushes wait for room in the outbox, or were \
+             dropped.",
+        )
+        .returns::<Vec<PartitionBacklog>>()
+        .export("/events/{id}/holders", holders)
+        .described(
+            "holders",
+            "List the holds of an event with their buyers, including paid holds, ordered by first \
+             seat.",
+        )
+        .lists::<listings::Holder>()
+        .export("/auctions/{id}/bidders", bidders)
+        .described(
+            "bidders",
+            "List an auction's bids with their bidders, newest first.",
+        )
+        .lists::<listings::Bidder>()
 }
 
 #[derive(Serialize, schemars::JsonSchema)]

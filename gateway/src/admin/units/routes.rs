@@ -69,15 +69,79 @@ fn of_deployments() -> AdminRoutes<Arc<Shared>> {
 }
 
 fn of_entities() -> AdminRoutes<Arc<Shared>> {
-    AdminRoutes::default().export("/units/{unit}/copy", inspection::copy).described("unit_copy", "Get a page of a unit's data for a dry run, in an internal format.").parameter::<Option<u32>>("partition", "By default 0.").parameter::<Option<String>>("after", NEXT).returns::<inspection::CopiedPage>()
-        .export("/units/{unit}/entities", inspection::entities).described("unit_entities", "List a page of a unit's entities.").parameter::<Option<String>>("after", NEXT).returns::<Page<EntitySummary>>()
-        .export("/units/{unit}/entity", inspection::entity).described("unit_entity", "Get a page of an entity's values and timers. Values are JSON in strings.").parameter::<String>("entity", "`TYPE/ID`.").parameter::<Option<String>>("prefix", "The start of `COLLECTION/KEY`, or of a timer's `@NAME/KEY`.").parameter::<Option<String>>("after", NEXT).parameter::<Option<u32>>("limit", "From 1 to 4,096. Below feature level 28, the page is always the whole entity.").returns::<EntityDetails>()
-        .export("/units/{unit}/failed", inspection::failed).described("unit_failed_tasks", "List a page of a unit's failed messages, timers and webhooks.").parameter::<Option<String>>("entity", "Only the tasks of this `TYPE/ID`.").parameter::<Option<String>>("after", NEXT).returns::<Page<FailedTask>>()
-        .export("/units/{unit}/requests", requests::list).described("unit_requests", "List a page of a unit's open requests.").parameter::<Option<String>>("after", NEXT).returns::<Page<ListedRequest>>()
-        .change("/units/{unit}/requests", requests::answer).described("answer_unit_request", "Give a request its final answer: `ok`, `rejected` or `not_done`.").takes::<requests::AnswerRequest>().returns::<requests::Answered>()
-        .change("/units/{unit}/entities/{action}", repairs::edit).described("edit_unit_entity", "`repair` or `delete` an entity or one of its rows.").choice("action", &["repair", "delete"]).takes::<repairs::EditRequest>().returns::<repairs::Edited>()
-        .change("/units/{unit}/failed/{action}", repairs::resolve).described("resolve_unit_tasks", "`retry` or `discard` single failed tasks.").choice("action", &["retry", "discard"]).takes::<repairs::ResolveRequest>().returns::<repairs::ResolvedTasks>()
-        .change("/units/{unit}/{action}", changes::change).described("change_unit", "Start a `rollback` or `remove`, or `retry` or `discard` the failed timers and messages.").choice("action", &["rollback", "remove", "retry", "discard"]).takes::<changes::Options>().returns::<changes::ActionResponse>()
+    AdminRoutes::default()
+        .export("/units/{unit}/copy", inspection::copy)
+        .described(
+            "unit_copy",
+            "Get a page of a unit's data for a dry run, in an internal format.",
+        )
+        .parameter::<Option<u32>>("partition", "By default 0.")
+        .parameter::<Option<String>>("after", NEXT)
+        .returns::<inspection::CopiedPage>()
+        .export("/units/{unit}/entities", inspection::entities)
+        .described("unit_entities", "List a page of a unit's entities.")
+        .parameter::<Option<String>>("after", NEXT)
+        .returns::<Page<EntitySummary>>()
+        .export("/units/{unit}/entity", inspection::entity)
+        .described(
+            "unit_entity",
+            "Get a page of an entity's values and timers. Values are JSON in strings.",
+        )
+        .parameter::<String>("entity", "`TYPE/ID`.")
+        .parameter::<Option<String>>(
+            "prefix",
+            "The start of `COLLECTION/KEY`, or of a timer's `@NAME/KEY`.",
+        )
+        .parameter::<Option<String>>("after", NEXT)
+        .parameter::<Option<u32>>(
+            "limit",
+            "From 1 to 4,096. Below feature level 28, the page is always the whole entity.",
+        )
+        .returns::<EntityDetails>()
+        .export("/units/{unit}/failed", inspection::failed)
+        .described(
+            "unit_failed_tasks",
+            "List a page of a unit's failed messages, timers and webhooks.",
+        )
+        .parameter::<Option<String>>("entity", "Only the tasks of this `TYPE/ID`.")
+        .parameter::<Option<String>>("after", NEXT)
+        .returns::<Page<FailedTask>>()
+        .export("/units/{unit}/requests", requests::list)
+        .described("unit_requests", "List a page of a unit's open requests.")
+        .parameter::<Option<String>>("after", NEXT)
+        .returns::<Page<ListedRequest>>()
+        .change("/units/{unit}/requests", requests::answer)
+        .described(
+            "answer_unit_request",
+            "Give a request its final answer: `ok`, `rejected` or `not_done`.",
+        )
+        .takes::<requests::AnswerRequest>()
+        .returns::<requests::Answered>()
+        .change("/units/{unit}/entities/{action}", repairs::edit)
+        .described(
+            "edit_unit_entity",
+            "`repair` or `delete` an entity or one of its rows.",
+        )
+        .choice("action", &["repair", "delete"])
+        .takes::<repairs::EditRequest>()
+        .returns::<repairs::Edited>()
+        .change("/units/{unit}/failed/{action}", repairs::resolve)
+        .described(
+            "resolve_unit_tasks",
+            "`retry` or `discard` single failed tasks.",
+        )
+        .choice("action", &["retry", "discard"])
+        .takes::<repairs::ResolveRequest>()
+        .returns::<repairs::ResolvedTasks>()
+        .change("/units/{unit}/{action}", changes::change)
+        .described(
+            "change_unit",
+            "Start a `rollback` or `remove`, or `retry` or `discard` the failed timers and \
+             messages.",
+        )
+        .choice("action", &["rollback", "remove", "retry", "discard"])
+        .takes::<changes::Options>()
+        .returns::<changes::ActionResponse>()
 }
 
 fn of_spaces() -> AdminRoutes<Arc<Shared>> {
