@@ -98,9 +98,14 @@ export class LotReceipts {
   }
 
   /** @param {number} lot */
+  async kept(lot) {
+    return (await keptReceipts(this.sale.id)).filter((receipt) => receipt.lot === lot);
+  }
+
+  /** @param {number} lot */
   async receipts(lot) {
     const { sale } = this;
-    const kept = (await keptReceipts(sale.id)).filter((receipt) => receipt.lot === lot);
+    const kept = await this.kept(lot);
     const fetched = sale.paddle === undefined ? [] : await fetchReceipts(sale.id, lot);
     // After a change of the key, the same receipt has another signature.
     const known = new Set(kept.map(({ text }) => text));
@@ -135,7 +140,7 @@ export class LotReceipts {
     // The device's own receipts matter most when the grid does not answer.
     const onlyKept = async (/** @type {unknown} */ error) => {
       this.sale.onError(error);
-      return { all: (await keptReceipts(this.sale.id)).filter((receipt) => receipt.lot === lot.number) };
+      return { all: await this.kept(lot.number) };
     };
     const { all } = await this.receipts(lot.number).catch(onlyKept);
     all.length > 0 && saveNotes([...all.map(({ note }) => note), ...(sealNote ? [sealNote] : [])], lot.label);
