@@ -90,7 +90,7 @@ pub(crate) struct CrowdReport {
     requests: usize,
     /// The time from a buyer's arrival until the first page is loaded and subscribed.
     connect: Percentiles,
-    /// The time from the waiting page until a place, for buyers who confirmed no email address.
+    /// The time from a buyer's arrival until a place, for buyers who confirmed no email address.
     place: Percentiles,
     /// Each buyer's slowest poll of the marker.
     poll: Percentiles,
@@ -181,7 +181,7 @@ impl CrowdReport {
     pub(crate) fn text(&self) -> String {
         let mut text = format!(
             "{} buyers connected in {:.1} s, with {} retries; each after {}\n\
-             they had a place in the queue after {}\n\
+             from the link, they had a place in the queue after {}\n\
              they held seats after {}\n\
              they had a page to pay at after {}\n\
              after paying they had their tickets after {}\n\

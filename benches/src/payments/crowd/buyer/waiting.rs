@@ -25,7 +25,7 @@ impl Buyer {
         let began = Instant::now();
         self.perform(Action::TakePlace).await?;
         if self.tab.place.is_some() {
-            self.outcome.place = Some(began.elapsed());
+            self.outcome.place = self.outcome.connect.map(|page| page + began.elapsed());
         } else if self.outcome.group == Group::Script {
             return Ok(Some("unconfirmed"));
         } else {
