@@ -71,6 +71,7 @@ mod gateways;
 mod identity;
 mod message;
 mod numbers;
+mod raw_json;
 mod recorded;
 mod shared;
 mod socket;

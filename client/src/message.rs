@@ -5,10 +5,10 @@ use std::fmt::{self, Write};
 use std::time::Duration;
 
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use crate::code::{Code, UNIT_FAILED, UNIT_REJECTED};
+use crate::raw_json::RawJson;
 
 /// Initial buffer size, enough for most requests.
 const REQUEST_BYTES: usize = 256;
@@ -69,8 +69,8 @@ pub enum Incoming<'a> {
 #[derive(Clone, Copy, Debug)]
 pub struct RejectionText<'a> {
     pub(crate) code: &'a str,
-    message: Option<&'a RawValue>,
-    detail: Option<&'a RawValue>,
+    message: Option<RawJson<&'a str>>,
+    detail: Option<RawJson<&'a str>>,
 }
 
 impl RejectionText<'_> {
@@ -110,11 +110,11 @@ struct Envelope<'a> {
     #[serde(borrow)]
     code: Option<&'a str>,
     #[serde(borrow)]
-    message: Option<&'a RawValue>,
+    message: Option<RawJson<&'a str>>,
     #[serde(borrow)]
-    data: Option<&'a RawValue>,
+    data: Option<RawJson<&'a str>>,
     #[serde(borrow)]
-    detail: Option<&'a RawValue>,
+    detail: Option<RawJson<&'a str>>,
     auction_id: Option<Uuid>,
     event_id: Option<Uuid>,
     #[serde(borrow)]
@@ -135,14 +135,14 @@ pub fn read(text: &str) -> Incoming<'_> {
     let Ok(envelope) = serde_json::from_str::<Envelope<'_>>(text) else {
         return Incoming::Other;
     };
-    let retry = |raw: Option<&RawValue>| {
+    let retry = |raw: Option<RawJson<&str>>| {
         let retry: Retry = serde_json::from_str(raw?.get()).ok()?;
         retry.retry_after_ms.map(Duration::from_millis)
     };
     match (envelope.kind, envelope.id) {
         ("reply", Some(id)) => Incoming::Reply {
             id,
-            data: envelope.data.map_or("null", RawValue::get),
+            data: envelope.data.map_or("null", |data| data.0),
         },
         ("error", Some(id)) => Incoming::Refused {
             id,

@@ -5,12 +5,12 @@
 use std::collections::VecDeque;
 
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::numbers::exact_value;
+use crate::raw_json::RawJson;
 use crate::subscription::{Retries, UPDATES_MAX};
 
 /// An update of a deployed unit's entity. An integer beyond 64 bits, which a [`Value`] would round, is a string of its digits.
@@ -73,14 +73,14 @@ struct Message {
     cursor: Option<String>,
     epoch: Option<String>,
     #[serde(default)]
-    data: Box<RawValue>,
+    data: RawJson,
 }
 
 #[derive(Deserialize)]
 struct Event {
     name: String,
     #[serde(default)]
-    data: Box<RawValue>,
+    data: RawJson,
 }
 
 #[derive(Debug, Default)]

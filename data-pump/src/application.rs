@@ -11,9 +11,9 @@ use std::slice::Iter;
 use futures_util::future::BoxFuture;
 use grid_config::PumpSettings;
 use grid_core::Partition;
+use processing_unit::units::RawJson;
 use processing_unit::{AnyChange, UnitKind};
 use serde_json::Value;
-use serde_json::value::RawValue;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -116,7 +116,7 @@ pub trait SqlApplication: Debug + Send + Sync {
     }
 
     /// Decodes the body of a cross-partition message for an operator.
-    fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>>;
+    fn message_json(&self, encoded: &[u8]) -> Option<RawJson>;
 
     /// A statement that deletes rows older than `$1` days, and the number of days to bind.
     fn retention(&self, _: &PumpSettings) -> Option<(&'static str, u32)> {

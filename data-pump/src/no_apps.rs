@@ -8,9 +8,9 @@ use grid_core::{Partition, Slot, codec};
 use processing_unit::domain::message;
 use processing_unit::domain::records::RecordPage;
 use processing_unit::messages::{Notice, Record};
+use processing_unit::units::RawJson;
 use processing_unit::{AnyChange, Change, Named, NoApps, UnitKind, units};
 use serde::Serialize;
-use serde_json::value::{RawValue, to_raw_value};
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -114,9 +114,9 @@ impl SqlApplication for NoApps {
         })
     }
 
-    fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>> {
+    fn message_json(&self, encoded: &[u8]) -> Option<RawJson> {
         let Named::<Notice>(notice) = codec::decode(encoded).ok()?;
-        to_raw_value(&notice).ok()
+        RawJson::of(&notice).ok()
     }
 }
 

@@ -11,8 +11,8 @@ use axum::response::Response;
 use grid::{CommandClass, Read};
 use grid_config::GatewaySettings;
 use grid_core::{Cursor, PartitionId};
+use processing_unit::units::RawJson;
 use processing_unit::{AnyChange, UserId};
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use crate::admin::table::AdminRoutes;
@@ -143,4 +143,4 @@ pub trait ApiApplication: Debug + Send + Sync {
     fn history_json(&self, change: &dyn AnyChange, filter: (Uuid, bool)) -> Option<JsonResult>;
 }
 
-pub type JsonResult = serde_json::Result<Box<RawValue>>;
+pub type JsonResult = serde_json::Result<RawJson>;

@@ -6,8 +6,8 @@ use std::sync::{Arc, LazyLock};
 use axum::Router;
 use axum::extract::State;
 use axum::routing::get;
+use processing_unit::units::RawJson;
 use processing_unit::{AnyChange, Change, NoApps};
-use serde_json::value::to_raw_value;
 use uuid::Uuid;
 
 use crate::admin::records::platform_records_route;
@@ -58,6 +58,6 @@ impl ApiApplication for PlatformOnly {
 
     fn history_json(&self, change: &dyn AnyChange, (id, _): (Uuid, bool)) -> Option<JsonResult> {
         let typed: &Change = change.downcast()?;
-        (change.as_domain_event()?.kind().entity == id).then(|| to_raw_value(typed))
+        (change.as_domain_event()?.kind().entity == id).then(|| RawJson::of(typed))
     }
 }

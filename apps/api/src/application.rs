@@ -27,6 +27,7 @@ use gateway::{AdminRoutes, ErrorCode, Failure, GatewayError, Pending, Shared};
 use grid::{CommandClass, Read};
 use grid_core::{Cursor, PartitionId};
 use processing_unit::AnyChange;
+use processing_unit::units::RawJson;
 use uuid::Uuid;
 
 use crate::accounts::guest_access::revoke_links;
@@ -179,6 +180,6 @@ impl ApiApplication for Apps {
 
     fn history_json(&self, change: &dyn AnyChange, of: (Uuid, bool)) -> Option<JsonResult> {
         let change = change.downcast()?;
-        concerns(change, of).then(|| serde_json::value::to_raw_value(change))
+        concerns(change, of).then(|| RawJson::of(change))
     }
 }

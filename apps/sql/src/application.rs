@@ -15,9 +15,9 @@ use data_pump::{Schema, SqlApplication};
 use futures_util::future::BoxFuture;
 use grid_config::PumpSettings;
 use grid_core::{Partition, PartitionState, codec};
+use processing_unit::units::RawJson;
 use processing_unit::{AnyChange, UnitKind};
 use serde_json::Value;
-use serde_json::value::{RawValue, to_raw_value};
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -111,9 +111,9 @@ impl SqlApplication for Apps {
         Box::pin(history::open(url, entity))
     }
 
-    fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>> {
+    fn message_json(&self, encoded: &[u8]) -> Option<RawJson> {
         let Named::<Notice>(notice) = codec::decode(encoded).ok()?;
-        to_raw_value(&notice).ok()
+        RawJson::of(&notice).ok()
     }
 
     fn retention(&self, settings: &PumpSettings) -> Option<(&'static str, u32)> {

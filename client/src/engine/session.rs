@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::sync::mpsc::Sender;
 use tokio::time::Instant;
@@ -17,6 +16,7 @@ use crate::code::Code;
 use crate::error::Error;
 use crate::identity::Authenticator;
 use crate::message::{Incoming, Request, read};
+use crate::raw_json::RawJson;
 use crate::socket::SocketError;
 
 /// A gateway runs this many calls of a batch at once. A longer batch would wait for several commits in a row.
@@ -241,7 +241,7 @@ impl Session {
         #[derive(Deserialize)]
         struct Answers<'a> {
             #[serde(borrow)]
-            answers: Vec<&'a RawValue>,
+            answers: Vec<RawJson<&'a str>>,
         }
         let attempts = self.in_flight.remove(&id);
         let Some(attempts) = attempts.or_else(|| self.waiting_takes.remove(&id)) else {

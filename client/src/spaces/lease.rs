@@ -6,7 +6,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::Serialize;
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::sync::{Mutex, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -16,6 +15,7 @@ use super::requests::{Batch, Options, Take};
 use super::space::Space;
 use crate::code::Code;
 use crate::error::Error;
+use crate::raw_json::RawJson;
 use crate::shared::decode;
 
 const LEASE_DEFAULT: Duration = Duration::from_secs(30);
@@ -309,9 +309,9 @@ impl<T> Space<T> {
     }
 
     /// Returns `None` if no entry comes in time, or its lease has already ended.
-    pub(super) async fn hold(&self, take: Take) -> Result<Option<Lease<Box<RawValue>>>, Error> {
+    pub(super) async fn hold(&self, take: Take) -> Result<Option<Lease<RawJson>>, Error> {
         let (length, sent_at) = (take.lease.unwrap_or(LEASE_DEFAULT), Instant::now());
-        let (space, take) = (self.with_type::<Box<RawValue>>(), take.lease(length));
+        let (space, take) = (self.with_type::<RawJson>(), take.lease(length));
         let Some(entry) = Box::pin(space.take(&take)).await? else {
             return Ok(None);
         };

@@ -6,7 +6,6 @@ use std::marker::PhantomData;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use serde_json::value::RawValue;
 use tokio::sync::mpsc::{self, Receiver};
 use tokio::task::JoinHandle;
 
@@ -15,6 +14,7 @@ use super::requests::Fields;
 use crate::code::Code;
 use crate::engine::{Kind, WatchMessage};
 use crate::error::Error;
+use crate::raw_json::RawJson;
 use crate::shared::{SharedClient, decode};
 
 /// Unread messages of one watch, each below 200 KiB. A watch that falls further behind resumes from its cursor.
@@ -57,7 +57,7 @@ fn read_changes<T: DeserializeOwned>(text: &str) -> Result<Changes<T>, Error> {
     #[derive(Deserialize)]
     struct Data {
         reset: bool,
-        changes: Vec<Box<RawValue>>,
+        changes: Vec<RawJson>,
         synced: bool,
     }
     #[derive(Deserialize)]

@@ -7,8 +7,8 @@ use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_core::relay::messages::{MessageQueues, SentMessage};
 use grid_core::{Delivery, Entry, Partition, PartitionId, SlotLayout, codec};
+use processing_unit::units::RawJson;
 use serde::Serialize;
-use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
@@ -36,7 +36,7 @@ pub struct TornMessage {
     /// The receiving entity.
     pub to: Uuid,
     /// The body as JSON; `None` if this build cannot decode it.
-    pub content: Option<Box<RawValue>>,
+    pub content: Option<RawJson>,
 }
 
 impl TornMessage {

@@ -13,7 +13,7 @@ use axum::response::IntoResponse;
 use bytes::Bytes;
 use grid::{FeedError, Read};
 use grid_core::{Cursor, PartitionId};
-use serde_json::value::RawValue;
+use processing_unit::units::RawJson;
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
@@ -99,7 +99,7 @@ struct ChunkWriter {
 
 impl ChunkWriter {
     /// Returns `None` if the client has disconnected or stalled.
-    async fn line(&mut self, line: &HistoryLine<Box<RawValue>>) -> Option<()> {
+    async fn line(&mut self, line: &HistoryLine<RawJson>) -> Option<()> {
         if let Err(error) = serde_json::to_writer(&mut self.lines, line) {
             tracing::error!(%error, "a line of a history cannot be serialised");
             return None;

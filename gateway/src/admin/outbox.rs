@@ -14,9 +14,9 @@ use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::Platform;
 use processing_unit::messages::JobKind;
+use processing_unit::units::RawJson;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::job_progress::JobProgress;
@@ -94,7 +94,7 @@ pub(super) async fn list(shared: SharedState, Query(options): Query<ListOptions>
         let fetches = nodes.clone().into_iter();
         let lists = join_all(fetches.map(|other| node.fetch(other, OPEN, deadline))).await;
         let lists = lists.into_iter();
-        let lists = lists.map(|list| serde_json::from_slice::<Box<RawValue>>(&list?).ok());
+        let lists = lists.map(|list| serde_json::from_slice::<RawJson>(&list?).ok());
         return ok(&BTreeMap::from_iter(nodes.into_iter().zip(lists)));
     }
     if !options.failing {

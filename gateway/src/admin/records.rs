@@ -10,9 +10,8 @@ use grid_core::Slot;
 use processing_unit::LEVEL_LARGE_UNITS;
 use processing_unit::domain::message::Record as _;
 use processing_unit::messages::{Answer, DomainQuery, Record, RecordKey};
-use processing_unit::units::{self, ROW_RECORD, ordering};
+use processing_unit::units::{self, ROW_RECORD, RawJson, ordering};
 use serde::Serialize;
-use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
 
 use super::table::AdminRoutes;
@@ -31,7 +30,7 @@ pub struct RecordView {
     /// Distinguishes the records of one kind within an entity, such as a row's key.
     part: String,
     #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
-    data: Box<RawValue>,
+    data: RawJson,
 }
 
 /// The start of a page of records: a slot, and after a dot how many of its records were on earlier pages.
@@ -74,16 +73,14 @@ pub async fn unit_row_page(shared: &Shared, RowCursor(entity, key): RowCursor) -
     };
     let slot = Slot::of(entity).number() + u16::from(rows.is_empty());
     let next = Some((slot, rows.len() as u64));
-    let rows = rows
-        .iter()
-        .map(|row| (row.key(), to_raw_value(&row.data())));
+    let rows = rows.iter().map(|row| (row.key(), RawJson::of(&row.data())));
     record_page(shared, rows.collect(), next, read_position)
 }
 
 /// Builds the response. `next` is the slot in which the next page starts, and the number of its records to skip.
 pub fn record_page(
     shared: &Shared,
-    rows: Vec<(RecordKey, serde_json::Result<Box<RawValue>>)>,
+    rows: Vec<(RecordKey, serde_json::Result<RawJson>)>,
     next: Option<(u16, u64)>,
     read_position: ReadPosition,
 ) -> HttpResult {
@@ -132,8 +129,8 @@ async fn records(
     };
     let records = records.iter().filter(|record| !record.is_deleted());
     let rows = records.map(|record| match record {
-        Record::UnitRow(row) => (record.key(), to_raw_value(&row.data())),
-        Record::Deployment(unit) => (record.key(), to_raw_value(&unit.data())),
+        Record::UnitRow(row) => (record.key(), RawJson::of(&row.data())),
+        Record::Deployment(unit) => (record.key(), RawJson::of(&unit.data())),
     });
     record_page(&shared, rows.collect(), next, read_position)
 }

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use axum::http::Uri;
+use processing_unit::units::RawJsonRef;
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::raw_request::RawRequest;
@@ -48,7 +48,7 @@ pub(super) fn without(
         OtherFields::Query(uri.map_err(|_| Failure::bad_request("the query string is malformed"))?)
     } else {
         // The call's own parser reports malformed JSON. Values stay text, so that no number is rounded.
-        let mut fields: BTreeMap<String, &RawValue> =
+        let mut fields: BTreeMap<String, RawJsonRef<'_>> =
             serde_json::from_str(raw.json()).unwrap_or_default();
         if fields.remove(parameter).is_none() {
             return Ok(None);

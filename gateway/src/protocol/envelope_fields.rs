@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use processing_unit::units::RawJsonRef;
 use serde::de::{Deserializer as _, Error as _, IgnoredAny, MapAccess, Visitor};
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::pace::UpdatesPerS;
@@ -51,22 +51,22 @@ macro_rules! fields {
 // The raw fields take any value here: they are validated where they matter.
 fields! {
     kind: Text<'a> = "type" "the name of a call, as a string",
-    id: &'a RawValue = "id" "JSON",
+    id: RawJsonRef<'a> = "id" "JSON",
     key: Text<'a> = "key" "a string",
-    traceparent: &'a RawValue = "traceparent" "JSON",
+    traceparent: RawJsonRef<'a> = "traceparent" "JSON",
     auction_id: Uuid = "auction_id" "a UUID",
     event_id: Uuid = "event_id" "a UUID",
-    data: &'a RawValue = "data" "JSON",
+    data: RawJsonRef<'a> = "data" "JSON",
     from: Text<'a> = "from" "a cursor, as a string",
     epoch: Text<'a> = "epoch" "a string",
     updates_per_s: UpdatesPerS = "updates_per_s" "a number",
-    compact: &'a RawValue = "compact" "JSON",
+    compact: RawJsonRef<'a> = "compact" "JSON",
     token: Text<'a> = "token" "a string",
     topic: Text<'a> = "topic" "a string",
     topic_id: Uuid = "topic_id" "a UUID",
-    entity: &'a RawValue = "entity" "JSON",
-    dry_run: &'a RawValue = "dry_run" "JSON",
-    calls: Vec<&'a RawValue> = "calls" "a list of messages",
+    entity: RawJsonRef<'a> = "entity" "JSON",
+    dry_run: RawJsonRef<'a> = "dry_run" "JSON",
+    calls: Vec<RawJsonRef<'a>> = "calls" "a list of messages",
 }
 
 impl<'a> Fields<'a> {

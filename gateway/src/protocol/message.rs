@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 use grid_core::Cursor;
+use processing_unit::units::RawJsonRef;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
-use serde_json::value::RawValue;
 
 use super::frame::Frame;
 use super::topic::{Topic, TopicFields};
@@ -21,7 +21,7 @@ struct Reply<'a, T> {
     #[serde(rename = "type")]
     kind: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    id: Option<&'a RawValue>,
+    id: Option<RawJsonRef<'a>>,
     data: &'a T,
 }
 
@@ -30,7 +30,7 @@ struct ErrorReply<'a> {
     #[serde(rename = "type")]
     kind: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    id: Option<&'a RawValue>,
+    id: Option<RawJsonRef<'a>>,
     #[serde(flatten)]
     topic: Option<TopicFields>,
     code: &'static str,
@@ -44,7 +44,7 @@ struct TopicMessage<'a, T> {
     #[serde(rename = "type")]
     kind: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    id: Option<&'a RawValue>,
+    id: Option<RawJsonRef<'a>>,
     #[serde(flatten)]
     topic: TopicFields,
     data: &'a T,
@@ -93,7 +93,7 @@ struct Resume {
 }
 
 /// The ID was validated when the request was parsed.
-fn raw(id: Option<&str>) -> Option<&RawValue> {
+fn raw(id: Option<&str>) -> Option<RawJsonRef<'_>> {
     serde_json::from_str(id?).ok()
 }
 

@@ -7,9 +7,9 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use processing_unit::units::RawJsonRef;
 use serde::de::{Deserializer as _, MapAccess, Visitor};
 use serde_json::Value;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::text::Text;
@@ -209,7 +209,7 @@ pub(crate) fn each_field<'a>(json: &'a str, visit: &mut dyn FnMut(&str, &'a str)
         }
 
         fn visit_map<M: MapAccess<'a>>(self, mut fields: M) -> Result<(), M::Error> {
-            while let Some((name, value)) = fields.next_entry::<Text<'_>, &RawValue>()? {
+            while let Some((name, value)) = fields.next_entry::<Text<'_>, RawJsonRef<'_>>()? {
                 (self.0)(name.as_str(), value.get());
             }
             Ok(())

@@ -5,9 +5,8 @@
 
 use std::sync::Arc;
 
-use processing_unit::units::{self, Address};
+use processing_unit::units::{self, Address, RawJsonRef};
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 use uuid::fmt::Hyphenated;
 use xxhash_rust::xxh3::xxh3_128;
@@ -138,7 +137,7 @@ pub struct BadMessage<'a> {
 #[derive(Deserialize)]
 struct OnlyId<'a> {
     #[serde(borrow)]
-    id: Option<&'a RawValue>,
+    id: Option<RawJsonRef<'a>>,
 }
 
 impl<'a> Envelope<'a> {
@@ -184,7 +183,7 @@ impl<'a> Envelope<'a> {
 
 /// Validates a request ID for echoing. It must be a short number or string that every JSON parser can read back, which excludes
 /// numbers that overflow and lone surrogates.
-pub(crate) fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
+pub(crate) fn echoable(raw: RawJsonRef<'_>) -> Result<Option<&str>, &'static str> {
     let json = raw.get();
     let is_valid = json.len() <= ID_BYTES_MAX
         && match json.as_bytes().first() {
@@ -245,7 +244,7 @@ impl<'a> Fields<'a> {
                 };
                 let json = match is_flat {
                     true => message,
-                    false => self.data.map_or("{}", RawValue::get),
+                    false => self.data.map_or("{}", RawJsonRef::get),
                 };
                 Request::Call(CallMessage {
                     call,
@@ -262,7 +261,7 @@ impl<'a> Fields<'a> {
             .updates_per_s
             .map_or(Ok(Pace::default()), UpdatesPerS::pace)?;
         // Only an event's seats have a compact form.
-        match self.event_id.and(self.compact).map(RawValue::get) {
+        match self.event_id.and(self.compact).map(RawJsonRef::get) {
             None | Some("false") => Ok(pace),
             Some("true") => Ok(pace.compact()),
             Some(_) => Err("`compact` must be true or false".to_owned()),
@@ -359,7 +358,7 @@ impl<'a> Fields<'a> {
 
     fn entity(&self) -> Result<Option<Address>, String> {
         let is_unit_topic = self.topic.as_ref().map(Text::as_str) == Some(units::TOPIC);
-        let parse = |raw: &RawValue| {
+        let parse = |raw: RawJsonRef<'_>| {
             Address::parse(&serde_json::from_str::<String>(raw.get()).unwrap_or_default())
         };
         self.entity.filter(|_| is_unit_topic).map(parse).transpose()
@@ -390,7 +389,7 @@ fn required<T>(value: Option<T>, field: &str) -> Result<T, String> {
 
 /// Parses the commands of a batch.
 fn batch<'a>(
-    calls: &[&'a RawValue],
+    calls: &[RawJsonRef<'a>],
     table: &'static CallTable,
 ) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
     if calls.is_empty() || calls.len() > BATCH_CALLS_MAX {
@@ -398,7 +397,7 @@ fn batch<'a>(
             "`calls` must have between 1 and {BATCH_CALLS_MAX} commands"
         ));
     }
-    let read = |call: &&'a RawValue| {
+    let read = |call: &RawJsonRef<'a>| {
         let envelope = Envelope::parse(call.get(), table, true)?;
         match &envelope.request {
             Request::Call(call_message) if call_message.call.may_be_batched() => Ok(envelope),

@@ -1,10 +1,9 @@
 //! Parses the messages that begin and end a *watch*: a subscription to the entries of a space that match a filter.
 
 use processing_unit::units::spaces::Filter;
-use processing_unit::units::{SPACE_TOPIC, check_name};
+use processing_unit::units::{RawJsonRef, SPACE_TOPIC, check_name};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::shape;
@@ -27,7 +26,7 @@ struct Sent<'a> {
     space: String,
     prefix: Option<String>,
     #[serde(borrow, rename = "where")]
-    conditions: Option<&'a RawValue>,
+    conditions: Option<RawJsonRef<'a>>,
     from: Option<String>,
     topic_id: Option<Uuid>,
     #[serde(rename = "topic")]
@@ -48,7 +47,7 @@ impl WatchRequest {
         let filter = Filter::parse(
             None,
             fields.prefix.as_deref(),
-            fields.conditions.map(RawValue::get),
+            fields.conditions.map(RawJsonRef::get),
         )?;
         let hash_input =
             serde_json::to_vec(&(&fields.space, &filter)).map_err(|error| error.to_string())?;

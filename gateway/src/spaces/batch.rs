@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
+use processing_unit::units::RawJson;
 use processing_unit::units::is_owner;
 use processing_unit::units::limits::BATCH_OPERATIONS_MAX;
 use processing_unit::units::spaces::{Action, Done, Edit, Operation, Permission};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -58,14 +58,14 @@ struct SpaceOperation {
     /// For a write.
     #[serde(default, deserialize_with = "also_null")]
     #[schemars(with = "Option<Value>")]
-    value: Option<Box<RawValue>>,
+    value: Option<RawJson>,
     /// For a patch.
     #[serde(default, deserialize_with = "also_null")]
     #[schemars(with = "Option<Value>")]
-    patch: Option<Box<RawValue>>,
+    patch: Option<RawJson>,
     field: Option<String>,
     #[schemars(with = "Option<f64>")]
-    by: Option<Box<RawValue>>,
+    by: Option<RawJson>,
     ttl_ms: Option<u64>,
     if_version: Option<u64>,
     version: Option<u64>,
@@ -75,8 +75,8 @@ struct SpaceOperation {
     error: Option<String>,
 }
 
-fn also_null<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<RawValue>>, D::Error> {
-    Box::<RawValue>::deserialize(from).map(Some)
+fn also_null<'de, D: Deserializer<'de>>(from: D) -> Result<Option<RawJson>, D::Error> {
+    RawJson::deserialize(from).map(Some)
 }
 
 fn required<T>(field: &mut Option<T>, name: &str) -> Result<T, Failure> {
@@ -252,7 +252,7 @@ impl Bulk {
         shared: &Shared,
         access: &Access,
         key: Option<&str>,
-    ) -> Result<Box<RawValue>, Failure> {
+    ) -> Result<RawJson, Failure> {
         check_count(&self.operations, BULK_OPERATIONS_MAX)?;
         key.map_or(Ok(()), check_key)?;
         let key = key.map(|key| xxh3_128(key.as_bytes()));
@@ -270,7 +270,7 @@ impl Bulk {
         let response = BulkResults {
             results: results.into_values().collect(),
         };
-        serde_json::value::to_raw_value(&response)
+        RawJson::of(&response)
             .map_err(|_| Failure::new(ErrorCode::Internal, "the response could not be serialised"))
     }
 }

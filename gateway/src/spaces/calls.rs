@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::http::Method;
 use processing_unit::units::Json;
+use processing_unit::units::RawJson;
 use processing_unit::units::limits::{JOB_ERROR_BYTES_MAX, VALUE_BYTES_MAX};
 use processing_unit::units::spaces::{
     Action, Done, Edit, EntryKind, Found, Key, Operation, Permission, Precondition, Read, Written,
@@ -11,7 +12,6 @@ use processing_unit::units::spaces::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
-use serde_json::value::RawValue;
 
 use super::access::Access;
 use super::errors::has_queues;
@@ -153,7 +153,7 @@ pub(super) fn parse_value(label: &str, json: &str) -> Result<Json, Failure> {
     })
 }
 
-pub(super) fn parse_number(by: &RawValue) -> Result<Json, Failure> {
+pub(super) fn parse_number(by: &RawJson) -> Result<Json, Failure> {
     match by
         .get()
         .starts_with(|first: char| first == '-' || first.is_ascii_digit())
@@ -293,7 +293,7 @@ struct SpaceWrite {
     key: String,
     /// Any JSON of up to 64 KiB.
     #[schemars(with = "Value")]
-    value: Box<RawValue>,
+    value: RawJson,
     /// The lifetime, in place of the space's default. 0 means no expiry.
     ttl_ms: Option<u64>,
     /// The version that the entry must have; 0 if it must be absent.
@@ -350,7 +350,7 @@ struct SpacePatch {
     key: String,
     /// A merge patch (RFC 7396): null removes a field.
     #[schemars(with = "Value")]
-    patch: Box<RawValue>,
+    patch: RawJson,
     /// A new lifetime; 0 for no expiry. Without it, the deadline stays.
     ttl_ms: Option<u64>,
     /// The version that the entry must have.
@@ -385,7 +385,7 @@ struct SpaceIncrement {
     field: Option<String>,
     /// It is added exactly. A missing entry or field starts at 0.
     #[schemars(with = "f64")]
-    by: Box<RawValue>,
+    by: RawJson,
     /// The lifetime, if the entry is new.
     ttl_ms: Option<u64>,
     /// The version that the entry must have.

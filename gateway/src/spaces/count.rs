@@ -2,12 +2,12 @@
 
 use axum::http::Method;
 use futures_util::{StreamExt as _, stream};
+use processing_unit::units::RawJson;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use processing_unit::units::spaces::{Counts, Filter, Found, Permission, Read, State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use serde_json::value::RawValue;
 
 use super::access::Access;
 use super::errors::require_queues;
@@ -40,7 +40,7 @@ struct SpaceCount {
     /// Conditions on indexed fields, as in a query.
     #[serde(rename = "where")]
     #[schemars(with = "Option<Value>")]
-    conditions: Option<Box<RawValue>>,
+    conditions: Option<RawJson>,
 }
 
 /// The matching entries that have not expired.
@@ -95,7 +95,7 @@ async fn serve(context: CallContext<'_>, (): (), sent: SpaceCount) -> Result<Spa
     )
     .await?;
     require_queues(shared, "a count")?;
-    let conditions = sent.conditions.as_deref().map(RawValue::get);
+    let conditions = sent.conditions.as_ref().map(RawJson::get);
     let filter = Filter::parse(None, Some(prefix), conditions).map_err(Failure::bad_request)?;
     let mut queries = Vec::new();
     for home in home_keys_of(shared, &sent.space, &filter) {

@@ -3,12 +3,12 @@
 
 use axum::http::{Method, Uri};
 use futures_util::{StreamExt as _, stream};
+use processing_unit::units::RawJson;
 use processing_unit::units::limits::{FIND_ROWS_MAX, PAYLOAD_BYTES_MAX};
 use processing_unit::units::spaces::{Filter, Found, Page, Permission, Read, State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -51,7 +51,7 @@ pub(crate) struct SpaceQuery {
     /// For each indexed field a value, or a range with `gt`, `gte`, `lt` or `lte`. In a URL it is JSON text.
     #[serde(rename = "where")]
     #[schemars(with = "Option<Value>")]
-    conditions: Option<Box<RawValue>>,
+    conditions: Option<RawJson>,
     /// The most entries in the page: 100 by default, and up to 1,000.
     limit: Option<u32>,
     /// The `next` of the previous page.
@@ -85,10 +85,10 @@ impl From<SpaceState> for State {
     }
 }
 
-pub(super) fn conditions_in_url(text: Option<String>) -> Result<Option<Box<RawValue>>, Failure> {
+pub(super) fn conditions_in_url(text: Option<String>) -> Result<Option<RawJson>, Failure> {
     let advice =
         r#"`where` must be JSON, such as {"state":"new"}: with curl, use -G --data-urlencode"#;
-    let conditions = text.map(RawValue::from_string).transpose();
+    let conditions = text.map(RawJson::parse).transpose();
     conditions.map_err(|_| Failure::bad_request(advice))
 }
 
@@ -187,7 +187,7 @@ impl SpaceQuery {
         access: &Access,
         coverage: Coverage,
     ) -> Result<Partial<SpacePage>, Failure> {
-        let conditions = self.conditions.as_deref().map(RawValue::get);
+        let conditions = self.conditions.as_ref().map(RawJson::get);
         let filter = Filter::parse(None, self.prefix.as_deref(), conditions)
             .map_err(Failure::bad_request)?;
         let (limit, reverse) = (

@@ -15,13 +15,13 @@ use futures_util::stream::FuturesUnordered;
 use grid::GridError;
 use grid_core::{Cursor, PartitionId};
 use processing_unit::LEVEL_LEASES;
+use processing_unit::units::RawJson;
 use processing_unit::units::limits::LEASE_MS_MAX;
 use processing_unit::units::spaces::{
     Action, Done, Entry, Filter, Found, Key, Permission, Plan, Read, Source, Take, Waiter, feed_key,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use xxhash_rust::xxh3::xxh3_64;
@@ -85,7 +85,7 @@ struct SpaceTake {
     /// Conditions on indexed fields, as in a query.
     #[serde(default, rename = "where")]
     #[schemars(with = "Option<Map<String, Value>>")]
-    conditions: Option<Box<RawValue>>,
+    conditions: Option<RawJson>,
     /// Takes one of the keys that begin with `{group}`.
     group: Option<String>,
     /// Without it, a take by `key` or `group` deletes the entry, and any other leases it for 30 seconds.
@@ -177,7 +177,7 @@ struct Taker<'a> {
 impl<'a> Taker<'a> {
     async fn new(context: CallContext<'a>, sent: SpaceTake) -> Result<Self, Failure> {
         let (shared, by) = (context.shared, context.by);
-        let conditions = sent.conditions.as_deref().map(RawValue::get);
+        let conditions = sent.conditions.as_ref().map(RawJson::get);
         let filter = Filter::parse(sent.group.as_deref(), sent.prefix.as_deref(), conditions)
             .map_err(Failure::bad_request)?;
         let selected = sent.key.as_deref().unwrap_or(&filter.prefix);

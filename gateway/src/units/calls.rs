@@ -11,12 +11,11 @@ use axum::http::Method;
 use grid_core::PartitionId;
 use processing_unit::messages::Done;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
-use processing_unit::units::{self, Address, Called, Json, Kind, Outcome, Reply, Roles};
+use processing_unit::units::{self, Address, Called, Json, Kind, Outcome, RawJson, Reply, Roles};
 use processing_unit::{Actor, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use serde_json::value::RawValue;
 
 use super::callers::{charge, claims, identity, is_service, refresh_quotas};
 use super::catalog::{CachedUnit, query_latest};
@@ -61,7 +60,7 @@ pub(super) struct UnitCall {
     /// Its input; `{}` by default. In a URL it is JSON text.
     #[serde(default)]
     #[schemars(with = "Option<Value>")]
-    pub(super) input: Option<Box<RawValue>>,
+    pub(super) input: Option<RawJson>,
 }
 
 /// Parses a call; the list of ignored fields is always empty.
@@ -79,7 +78,7 @@ fn read(_: &Call, sent: RawRequest<'_>) -> Result<(UnitCall, Vec<String>), Failu
         return Ok((sent.read_with_hints()?, Vec::new()));
     }
     let in_url: InUrl = sent.read()?;
-    let input = in_url.input.map(RawValue::from_string).transpose();
+    let input = in_url.input.map(RawJson::parse).transpose();
     let input = input
         .map_err(|error| Failure::bad_request(format!("`input`: {}", shape::reason(&error))))?;
     let call = UnitCall {
@@ -204,7 +203,7 @@ async fn admit(
 ) -> Result<(AdmittedCall, units::Call), Failure> {
     let to = Address::parse(&sent.entity).map_err(Failure::bad_request)?;
     units::check_name(&sent.name).map_err(Failure::bad_request)?;
-    let text = sent.input.as_deref().map_or("{}", RawValue::get);
+    let text = sent.input.as_ref().map_or("{}", RawJson::get);
     let input = Json::parse(text.as_bytes(), PAYLOAD_BYTES_MAX)
         .map_err(|reason| Failure::bad_request(format!("the input {reason}")))?;
     let (claims, is_service) = (

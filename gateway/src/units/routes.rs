@@ -10,10 +10,9 @@ use axum::http::{Method, Uri};
 use axum::routing::get;
 use grid_core::PartitionId;
 use processing_unit::LEVEL_UNITS;
-use processing_unit::units::{self, Address, Json, Kind, Query};
+use processing_unit::units::{self, Address, Json, Kind, Query, RawJson};
 use serde::Serialize;
 use serde_json::json;
-use serde_json::value::{RawValue, to_raw_value};
 
 use super::calls::{COMMAND, QUERY, UnitCall};
 use super::catalog::{CachedUnit, query_latest};
@@ -88,10 +87,10 @@ pub(crate) async fn request_of(
                 "a command takes its input as a JSON body, not in the URL",
             ));
         }
-        (Some(body), None) if !body.trim().is_empty() => RawValue::from_string(body).map(Some),
+        (Some(body), None) if !body.trim().is_empty() => RawJson::parse(body).map(Some),
         (None, Some(fields)) => {
             let to = Address::new(unit, entity, id).map_err(Failure::bad_request)?;
-            to_raw_value(&typed_fields(shared, (&to, name), fields).await?).map(Some)
+            RawJson::of(&typed_fields(shared, (&to, name), fields).await?).map(Some)
         }
         _ => Ok(None),
     };
@@ -109,7 +108,7 @@ async fn typed_fields(
     shared: &Shared,
     (to, name): (&Address, &str),
     fields: &str,
-) -> Result<BTreeMap<String, Box<RawValue>>, Failure> {
+) -> Result<BTreeMap<String, RawJson>, Failure> {
     let is_usable =
         |unit: &Arc<CachedUnit>| unit.is_recent() && unit.handler(to, Kind::Query, name).is_ok();
     let unit = match shared.units.cached(&to.unit).filter(is_usable) {
@@ -120,7 +119,7 @@ async fn typed_fields(
     let mut input = BTreeMap::new();
     for (field, text) in form_urlencoded::parse(fields.as_bytes()) {
         let parsed = (!takes_text(&properties[&*field])).then(|| serde_json::from_str(&text).ok());
-        let value = parsed.flatten().map_or_else(|| to_raw_value(&text), Ok);
+        let value = parsed.flatten().map_or_else(|| RawJson::of(&text), Ok);
         let value = value.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
         if input.insert(field.into_owned(), value).is_some() {
             return Err(Failure::bad_request(

@@ -5,15 +5,15 @@
 //! own because its output is replicated state, which must not change with a library's version.
 
 pub(crate) mod binary;
+mod raw;
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::value::RawValue;
 
 use crate::limits::JSON_DEPTH_MAX;
+pub use raw::{RawJson, RawJsonRef};
 
 /// Covers every double-precision number.
 const EXPONENT_MAX: u32 = 400;
@@ -105,8 +105,7 @@ impl Serialize for Json {
         if !serializer.is_human_readable() {
             return serializer.serialize_str(&self.0);
         }
-        let raw: &RawValue = serde_json::from_str(&self.0).map_err(S::Error::custom)?;
-        raw.serialize(serializer)
+        RawJsonRef(&self.0).serialize(serializer)
     }
 }
 
@@ -128,7 +127,7 @@ impl serde::de::Visitor<'_> for ArcStrVisitor {
 impl<'de> Deserialize<'de> for Json {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Ok(Self(match deserializer.is_human_readable() {
-            true => Box::<RawValue>::deserialize(deserializer)?.get().into(),
+            true => RawJson::deserialize(deserializer)?.get().into(),
             false => deserializer.deserialize_string(ArcStrVisitor)?,
         }))
     }

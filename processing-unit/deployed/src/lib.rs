@@ -44,7 +44,7 @@ mod validation;
 pub use find::{Find, Found, FoundRow};
 pub use findings::Impact;
 pub use interface::{Audience, EntityType, Interface, Item, Kind, OWNER, Role, Roles, is_owner};
-pub use json::Json;
+pub use json::{Json, RawJson, RawJsonRef};
 pub use limits::Limits;
 pub use messages::*;
 pub use names::{Address, check_name, group_of, home_keys, webhook_receiver};

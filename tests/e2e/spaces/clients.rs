@@ -1,5 +1,6 @@
 //! Spaces through the Rust and JavaScript clients.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -84,6 +85,25 @@ async fn entries_and_queries(client: &SharedClient) -> Result<(), Error> {
             .await,
         "index_needed",
     );
+    Ok(())
+}
+
+/// `serde_json` reserves this name, and its own raw values reject it.
+async fn reserved_field_name(client: &SharedClient) -> Result<(), Error> {
+    let space = client.space::<BTreeMap<String, String>>("jobs");
+    let value = BTreeMap::from([("$serde_json::private::RawValue".into(), "[1,".into())]);
+    let keys = ["reserved/1", "reserved/2", "reserved/3"];
+    try_join_all(keys.map(|key| space.write(key, &value))).await?;
+    assert_eq!(space.read(keys[0]).await?.expect("written").value, value);
+    let filter = Filter::prefix("reserved/");
+    let found: Vec<_> = (space.query_all(Query::new(filter.clone())).try_collect()).await?;
+    assert_eq!(
+        Vec::from_iter(found.iter().map(|it| &it.value)),
+        [&value; 3]
+    );
+    let copy = space.live_copy(&filter).await?;
+    assert_eq!(copy.entries()[keys[0]].value, value);
+    try_join_all(keys.map(|key| space.delete(key))).await?;
     Ok(())
 }
 
@@ -311,6 +331,8 @@ async fn the_rust_and_javascript_clients_use_spaces_across_lost_connections() {
     Box::pin(entries_and_queries(&client))
         .await
         .expect("entries");
+    let reserved = Box::pin(reserved_field_name(&client)).await;
+    reserved.expect("a reserved field name");
     let leased = timeout(TIMEOUT, Box::pin(leases(&client.space("jobs")))).await;
     leased.expect("in time").expect("leases");
     let held = timeout(TIMEOUT, Box::pin(locks_and_workers(&client.space("jobs")))).await;

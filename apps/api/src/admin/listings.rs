@@ -18,8 +18,8 @@ use gateway::convert::time;
 use gateway::protocol::page::Page;
 use gateway::{Failure, Shared};
 use grid::Read;
+use processing_unit::units::RawJson;
 use serde::Serialize;
-use serde_json::value::to_raw_value;
 use uuid::Uuid;
 
 #[derive(Serialize, schemars::JsonSchema)]
@@ -189,7 +189,7 @@ pub(super) async fn records(
     let records = records.iter().filter(|record| !record.is_deleted());
     let rows = records.map(|record| match record {
         // A unit's data is its own JSON, with no variant names to remove.
-        Record::UnitRow(_) | Record::Deployment(_) => (record.key(), to_raw_value(&record.data())),
+        Record::UnitRow(_) | Record::Deployment(_) => (record.key(), RawJson::of(&record.data())),
         _ => (record.key(), Ok(calls::client_json(&record.data()))),
     });
     record_page(&shared, rows.collect(), next, read_position)

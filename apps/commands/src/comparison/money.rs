@@ -5,6 +5,7 @@ use std::time::Instant;
 use app_sql::verify::{self, CurrencyTotals};
 use cli_platform::comparison::{EXAMPLES_MAX, RETRY_PAUSE, Totals, Verification, database};
 use data_pump::verify::{DatabaseError, Verifier};
+use processing_unit::units::RawJson;
 use serde::Serialize;
 
 /// The result of the balance check.
@@ -20,7 +21,7 @@ pub(crate) async fn check(run: &mut Verification<'_>) -> anyhow::Result<Totals> 
     let (sums, discrepancies) = added.map_err(|error| database(&error))?;
     run.differences.extend(discrepancies);
     Ok(Totals {
-        document: serde_json::value::to_raw_value(&sums)?,
+        document: RawJson::of(&sums)?,
         text: format!("money: {sums}\n"),
     })
 }

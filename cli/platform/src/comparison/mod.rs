@@ -14,6 +14,7 @@ use cli_shared::output::{Output, counted};
 use data_pump::database::explain;
 use data_pump::pump::{OperatorError, PumpOperator};
 use data_pump::verify::{DatabaseError, Verifier};
+use processing_unit::units::RawJson;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -131,7 +132,7 @@ impl Verification<'_> {
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
 pub struct Totals {
-    pub document: Box<serde_json::value::RawValue>,
+    pub document: RawJson,
     #[serde(skip)]
     pub text: String,
 }

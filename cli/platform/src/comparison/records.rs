@@ -10,8 +10,8 @@ use std::time::Instant;
 use cli_shared::api::Api;
 use data_pump::SqlApplication;
 use data_pump::verify::{SqlRecord, UNIT_RECORD_KINDS, Verifier, stored_json};
+use processing_unit::units::RawJson;
 use serde::Deserialize;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, Verification, database, with_deadline_paused};
@@ -39,7 +39,7 @@ async fn scan_grid(
         kind: String,
         entity: Uuid,
         part: String,
-        data: Box<RawValue>,
+        data: RawJson,
     }
     let mut pages = api.pages(&format!("/admin/v1/partitions/{partition}/records"));
     let mut parts = Vec::new();

@@ -15,7 +15,7 @@ use data_pump::history::{HistoryError, HistoryExtent, StoredHistory};
 use gateway::{HistoryEnd, HistoryLine};
 use grid_core::{PartitionId, Timestamp};
 use indicatif::ProgressBar;
-use serde_json::value::RawValue;
+use processing_unit::units::RawJson;
 use uuid::Uuid;
 
 use super::Entry;
@@ -354,7 +354,7 @@ impl Lines {
         }
     }
 
-    async fn next(&mut self) -> anyhow::Result<Option<HistoryLine<Box<RawValue>>>> {
+    async fn next(&mut self) -> anyhow::Result<Option<HistoryLine<RawJson>>> {
         loop {
             let rest = &self.buffer[self.searched..];
             if let Some(length) = rest.iter().position(|byte| *byte == b'\n') {

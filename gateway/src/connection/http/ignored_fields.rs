@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::body::{Body, HttpBody as _, to_bytes};
 use axum::response::Response;
 use parking_lot::Mutex;
-use serde_json::value::{RawValue, to_raw_value};
+use processing_unit::units::{RawJson, RawJsonRef};
 
 /// The ignored fields of one request, recorded when its body is parsed and added to its response.
 #[derive(Clone, Debug, Default)]
@@ -41,9 +41,11 @@ impl IgnoredFields {
 
 /// Keeps the values as text, so that a unit's numbers are not rounded. A unit's own field `ignored` stays.
 fn with_ignored(object: &[u8], fields: &[String]) -> serde_json::Result<Vec<u8>> {
-    let ignored = to_raw_value(fields)?;
-    let mut answer: BTreeMap<String, &RawValue> = serde_json::from_slice(object)?;
-    answer.entry("ignored".to_owned()).or_insert(&ignored);
+    let ignored = RawJson::of(fields)?;
+    let mut answer: BTreeMap<String, RawJsonRef<'_>> = serde_json::from_slice(object)?;
+    answer
+        .entry("ignored".to_owned())
+        .or_insert(ignored.borrowed());
     serde_json::to_vec(&answer)
 }
 

@@ -5,10 +5,10 @@
 use std::fmt;
 use std::marker::PhantomData;
 
+use processing_unit::units::RawJsonRef;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
-use serde_json::value::RawValue;
 
 use crate::protocol::request::{BATCH_CALLS_MAX, echoable};
 use crate::spaces::calls::{READ, WRITE};
@@ -47,7 +47,7 @@ struct Data<'a> {
     space: &'a str,
     key: &'a str,
     #[serde(default, borrow, deserialize_with = "present")]
-    value: Option<&'a RawValue>,
+    value: Option<RawJsonRef<'a>>,
     #[serde(default, deserialize_with = "present")]
     ttl_ms: Option<u64>,
     #[serde(default, deserialize_with = "present")]
@@ -62,7 +62,7 @@ struct Envelope<'a, C> {
     #[serde(rename = "type")]
     kind: &'a str,
     #[serde(borrow)]
-    id: Option<&'a RawValue>,
+    id: Option<RawJsonRef<'a>>,
     #[serde(borrow)]
     key: Option<&'a str>,
     #[serde(borrow)]

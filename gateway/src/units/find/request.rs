@@ -4,11 +4,10 @@ use axum::http::Uri;
 use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use processing_unit::units::manifest::{EntityManifest, FieldType};
 use processing_unit::units::ordering::{Edge, Range};
-use processing_unit::units::{Item, Json};
+use processing_unit::units::{Item, Json, RawJson};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -53,15 +52,15 @@ pub(crate) struct UnitFind {
 
 /// A value to compare a field with. It stays text, so that its digits are kept.
 #[derive(Debug, Deserialize)]
-#[serde(from = "Box<RawValue>")]
+#[serde(from = "RawJson")]
 enum Operand {
-    Json(Box<RawValue>),
+    Json(RawJson),
     /// From a URL, where the field's type decides whether `7` is a number.
     Unquoted(String),
 }
 
-impl From<Box<RawValue>> for Operand {
-    fn from(json: Box<RawValue>) -> Self {
+impl From<RawJson> for Operand {
+    fn from(json: RawJson) -> Self {
         Self::Json(json)
     }
 }

@@ -5,13 +5,12 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::entry::{Entry, EntryChange, group_of};
 use super::marks::EntryKind;
 use super::rejection::{Code, Rejection};
-use crate::json::Json;
+use crate::json::{Json, RawJsonRef};
 use crate::limits::{ID_BYTES_MAX, INDEX_FIELDS_MAX, PAGE_BYTES_MAX, PAYLOAD_BYTES_MAX};
 use crate::names::group_key;
 use crate::ordering::{Bounds, Edge, Field, Index, cursor, decode_cursor, extract, tags_of_type};
@@ -39,7 +38,7 @@ pub enum Condition {
     Range(Option<Edge>, Option<Edge>),
 }
 
-fn members(json: &str) -> Option<BTreeMap<String, &RawValue>> {
+fn members(json: &str) -> Option<BTreeMap<String, RawJsonRef<'_>>> {
     serde_json::from_str(json).ok()
 }
 

@@ -17,9 +17,9 @@ use gateway::calls::{
 use gateway::quotas::Quota;
 use gateway::{Failure, Pending};
 use grid::Read;
+use processing_unit::units::RawJson;
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::context::ContextExt;
@@ -32,10 +32,10 @@ use crate::state::CoreExt;
 const COMMAND_BYTES_MAX: usize = 16 << 10;
 
 /// A domain's result as JSON, documented as an `A`.
-pub struct DomainResponse<A>(Box<RawValue>, PhantomData<fn() -> A>);
+pub struct DomainResponse<A>(RawJson, PhantomData<fn() -> A>);
 
-impl<A> From<Box<RawValue>> for DomainResponse<A> {
-    fn from(value: Box<RawValue>) -> Self {
+impl<A> From<RawJson> for DomainResponse<A> {
+    fn from(value: RawJson) -> Self {
         Self(value, PhantomData)
     }
 }
@@ -181,7 +181,7 @@ pub fn execute<'a>(
     fingerprint: &'a str,
     by: Actor,
     command: Command,
-) -> Pending<'a, Box<RawValue>> {
+) -> Pending<'a, RawJson> {
     Box::pin(async move {
         let done = submit(&context, Some(fingerprint), by, command)?.await?;
         Ok(client_json(&done))
@@ -252,7 +252,7 @@ fn purchase(command: &Command) -> Option<(Uuid, Uuid)> {
     Some((command.event_id().0, subject))
 }
 
-fn run_query(context: CallContext<'_>, query: DomainQuery) -> Pending<'_, Box<RawValue>> {
+fn run_query(context: CallContext<'_>, query: DomainQuery) -> Pending<'_, RawJson> {
     Box::pin(async move {
         let by = context.by.caller.actor();
         let entity = query.entity(by.user);

@@ -12,8 +12,8 @@ use gateway::grid::CommandKey;
 use gateway::{Detail, ErrorCode, Failure};
 use grid::Read;
 use grid_core::Cursor;
+use processing_unit::units::RawJson;
 use serde::Serialize;
-use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
 
 use crate::grid::AppGrid;
@@ -98,13 +98,13 @@ pub fn check_allowed(answer: &Answer) -> Result<(), Failure> {
 }
 
 /// A domain's message as JSON text for a client.
-pub fn client_json(value: &impl Serialize) -> Box<RawValue> {
-    to_raw_value(&Untagged(value)).unwrap_or_default()
+pub fn client_json(value: &impl Serialize) -> RawJson {
+    RawJson::of(&Untagged(value)).unwrap_or_default()
 }
 
 /// [`client_json`] for any answer. Not generic, so that only this crate compiles the serialisers of all answers.
 #[inline(never)]
-pub fn answer_json(answer: &Answer) -> Box<RawValue> {
+pub fn answer_json(answer: &Answer) -> RawJson {
     client_json(answer)
 }
 

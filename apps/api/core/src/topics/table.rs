@@ -13,7 +13,7 @@ use gateway::protocol::schema::{SchemaFn, output};
 use gateway::protocol::topic::{IdField, OWN, Topic};
 use grid::Read;
 use grid_core::Cursor;
-use serde_json::value::RawValue;
+use processing_unit::units::RawJson;
 use uuid::Uuid;
 
 use crate::calls::domains::answer_json;
@@ -131,7 +131,7 @@ pub(crate) async fn current_state(
     by: Actor,
     (topic, id): (&DomainTopic, Uuid),
     registered: Cursor,
-) -> Result<(Box<RawValue>, Cursor), Failure> {
+) -> Result<(RawJson, Cursor), Failure> {
     let query = (topic.snapshot_query)(id).with_caller(by);
     let (answer, position) = answer(grid, id, query, Read::AtLeast(registered)).await?;
     check_allowed(&answer)?;

@@ -6,8 +6,8 @@ use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use data_pump::audit::{CheckedProof, Proof, indented_json};
+use processing_unit::units::RawJsonRef;
 use serde::Serialize;
-use serde_json::value::RawValue;
 
 use super::{KeyArgs, time};
 use crate::common::to_failure::ToFailure;
@@ -27,7 +27,7 @@ struct Document<'a> {
     ok: bool,
     checked: &'a CheckedProof,
     /// Not parsed, because that would round the numbers of deployed units.
-    payload: Option<&'a RawValue>,
+    payload: Option<RawJsonRef<'a>>,
 }
 
 pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {

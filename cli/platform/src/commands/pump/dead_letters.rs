@@ -11,9 +11,9 @@ use data_pump::pump::{
     ChangePosition, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, DropTarget,
     OperatorError, RetryOutcome,
 };
+use processing_unit::units::RawJson;
 use serde::Serialize;
 use serde_json::json;
-use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::operator;
@@ -184,9 +184,9 @@ async fn show(context: &Context, args: &ShowArgs) -> anyhow::Result<()> {
         .map_err(ToFailure::failure)?;
     operator.close().await;
     // The payload is not parsed, because that would round the numbers of deployed units.
-    let mut document: BTreeMap<String, Box<RawValue>> =
+    let mut document: BTreeMap<String, RawJson> =
         serde_json::from_str(&serde_json::to_string(&change)?)?;
-    if let Ok(payload) = RawValue::from_string(change.payload.clone()) {
+    if let Ok(payload) = RawJson::parse(change.payload.clone()) {
         document.insert("payload".to_owned(), payload);
     }
     context.output.result(&document, || {

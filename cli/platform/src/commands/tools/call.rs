@@ -12,8 +12,8 @@ use cli_shared::failure::Failure;
 use cli_shared::output::{comma_separated, table};
 use data_pump::audit::indented_json;
 use gateway::calls::{Call, CallTable, Permission};
+use processing_unit::units::RawJson;
 use serde::de::DeserializeOwned;
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::call_unit::{self, UnitCall};
@@ -84,7 +84,7 @@ pub(crate) async fn run(
         confirm_on_terminal(context.output, args.yes, effect).await?;
     }
     let path = address(call, &mut request)?;
-    let answer: Box<RawValue> = match call.is_command() {
+    let answer: RawJson = match call.is_command() {
         true => {
             api.command(call.method.clone(), &path, &request, args.key.as_deref())
                 .await?
@@ -96,9 +96,9 @@ pub(crate) async fn run(
 }
 
 /// A request's fields stay JSON text, so that their numbers are not rounded.
-type Fields = BTreeMap<String, Box<RawValue>>;
+type Fields = BTreeMap<String, RawJson>;
 
-fn as_text(value: &RawValue) -> Option<String> {
+fn as_text(value: &RawJson) -> Option<String> {
     serde_json::from_str(value.get()).ok()
 }
 
@@ -121,7 +121,7 @@ fn address(call: &Call, request: &mut Fields) -> Result<String, Failure> {
         let Some(field) = part.starts_with('{').then(|| fields.next()).flatten() else {
             return Ok(part.to_owned());
         };
-        let given = request.remove(field).as_deref().and_then(as_text);
+        let given = request.remove(field).as_ref().and_then(as_text);
         let given = given.as_deref().map(escape);
         given.ok_or_else(|| {
             Failure::Usage(format!("--with lacks `{field}`, which must be a string"))

@@ -6,16 +6,15 @@ use cli_shared::failure::Failure;
 use cli_shared::output::{comma_separated, table};
 use data_pump::audit::indented_json;
 use processing_unit::units::manifest::{EntityManifest, Manifest};
-use processing_unit::units::{Address, Json, Kind};
+use processing_unit::units::{Address, Json, Kind, RawJson};
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 pub(super) struct UnitCall<'a> {
     pub(super) entity: &'a str,
     pub(super) name: Option<&'a str>,
     /// `None` to describe the handler instead of calling it.
-    pub(super) input: Option<Box<RawValue>>,
+    pub(super) input: Option<RawJson>,
     pub(super) key: Option<&'a str>,
 }
 
@@ -28,7 +27,7 @@ struct Described {
 struct Request<'a> {
     entity: &'a str,
     name: &'a str,
-    input: &'a RawValue,
+    input: &'a RawJson,
 }
 
 fn pretty(value: &Value) -> String {
@@ -68,7 +67,7 @@ pub(super) async fn run(context: &Context, call: UnitCall<'_>) -> anyhow::Result
         return context.output.result(&schemas, || pretty(&schemas));
     };
     let entity = call.entity;
-    let output: Box<RawValue> = match handler.item.kind {
+    let output: RawJson = match handler.item.kind {
         Kind::Command => {
             api.post(
                 "/v1/unit-commands",

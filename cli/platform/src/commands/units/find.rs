@@ -3,10 +3,10 @@
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
+use processing_unit::units::RawJson;
 use processing_unit::units::check_name;
 use processing_unit::units::manifest::{EntityManifest, FieldType};
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
 
 use super::entities::{next_page_note, query_string};
 use crate::commands::tools::call_unit::deployed_manifest;
@@ -71,7 +71,7 @@ struct Item {
     id: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<String>,
-    value: Box<RawValue>,
+    value: RawJson,
 }
 
 fn entity_type(text: &str) -> Result<String, String> {
@@ -138,7 +138,7 @@ impl FindArgs {
                 self.entity_type,
                 item.id,
                 row.unwrap_or_default(),
-                item.value
+                item.value.get()
             )
         };
         let lines: Vec<String> = page.items.iter().map(line).collect();
