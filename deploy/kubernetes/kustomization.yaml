@@ -13,4 +13,4 @@ resources:
 images:
   - name: spacegrid
     newName: registry.example/spacegrid
-    newTag: "1.0.0"
+    newTag: "1.1.0"

@@ -34,7 +34,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: restore
-          image: registry.example/spacegrid:1.0.0
+          image: registry.example/spacegrid:1.1.0
           env:
             # The --grid-id of the lost grid, and `latest` or a name from `grid backup list`.
             - {name: OLD_GRID_ID, value: 6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69}

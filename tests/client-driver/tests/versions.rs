@@ -7,9 +7,9 @@ use sha2::{Digest as _, Sha256};
 
 /// The last release: the program's version, its clients' version, and the digest of their sources.
 const LAST_RELEASE: [&str; 3] = [
-    "1.0.0",
-    "0.1.0",
-    "5e4ab5e4da4d12af23f8dc9cc2cc0ca2d327536ad41ddfad2985ef5ca7f1d313",
+    "1.1.0",
+    "0.1.1",
+    "846fe5061dfe4c4fe2b544e90fb6fcdc9d7743d96de6a027391687f4f5b0325e",
 ];
 
 fn root() -> PathBuf {
