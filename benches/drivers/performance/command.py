@@ -57,8 +57,8 @@ def command_line() -> argparse.ArgumentParser:
     add("--minutes", type=float, default=14, metavar="N", help="of `confirm*` and `long-sale` [%(default)s]")
     add("--leave-within", type=int, metavar="SECONDS", help="a crowd's buyers abandon no payment after this time")
     for name, default, text in (
-        ("pairs", 5, f"runs of each side; the last three parts make at most {PEER_ROUNDS_MAX}"),
-        ("seconds", None, "of each run in a pair, or of a crowd's minute [2 to 60, by part]"),
+        ("pairs", 5, f"runs of each side; `same-sale` and `units` make at most {PEER_ROUNDS_MAX}"),
+        ("seconds", None, "of each run in a pair, or of a crowd's minute [3 to 60, by part]"),
         ("probe-seconds", 20, "of each probe in a search"),
         ("guess", 5000, "the first rate of `search`"),
         ("open-guess", 13_000, "the first rate of `search-open`"),

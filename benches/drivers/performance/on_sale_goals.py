@@ -12,6 +12,7 @@ from typing import Any
 
 from page_tables import number, table
 
+from .on_sale_setups import setup_text
 from .store import OURS, RELEASED, Results
 from .stripe import ENDPOINT_PER_S
 
@@ -79,7 +80,8 @@ def crowd(part: Any) -> list[Row]:
         Row("buyers", buyers["people"], least=20_000),
         Row("seconds in which the seat rule allowed admissions", seconds),
         Row("use of the provider's rate in them, %", 100 * pages / ENDPOINT_PER_S / max(1, seconds), least=85),
-        Row("event page at p95, s", buyers["connect"]["p95_s"], most=1),
+        Row("waiting page at p95, s", buyers["connect"]["p95_s"], most=1),
+        Row("from the link to a place at p95, s", buyers["place"]["p95_s"], most=2),
         Row("hold at p95, s", buyers["hold"]["p95_s"], most=1),
         Row("payment page at p95, s", buyers["page"]["p95_s"], most=3),
         Row("tickets at p95, s", buyers["tickets"]["p95_s"], most=3),
@@ -101,6 +103,9 @@ def faults(part: Any) -> list[Row]:
         Row("killed leaders", bool(run["killed"]), least=1),
         Row("requests during the provider's outage", run["provider"].get("during the outage", 0), least=1),
         Row("buyers who lost their seats before they could pay", lost_seats(run)),
+        Row("first page at p95, s", run["crowd"]["connect"]["p95_s"]),
+        Row("hold at p95, s", run["crowd"]["hold"]["p95_s"]),
+        Row("payment page at p95, s", run["crowd"]["page"]["p95_s"]),
         Row("tickets at p95, s", run["crowd"]["tickets"]["p95_s"]),
         repeats(run),
         *correctness(run),
@@ -138,7 +143,7 @@ def arrivals(part: Any) -> list[Row]:
     return [
         Row("buyers", people, least=20_000),
         Row("waiting page at p95, s", buyers["connect"]["p95_s"], most=1),
-        Row("a place at p95, s more", buyers["place"]["p95_s"], most=1),
+        Row("from the link to a place at p95, s", buyers["place"]["p95_s"], most=2),
         Row("buyers who saw their position, %", 100 * buyers["with_position"] / people, least=100),
         Row("a buyer's slowest poll at p95, s", buyers["poll"]["p95_s"], most=1),
         Row("the nodes' ms for an arrival", 1000 * run["arrivals_s"] / people),
@@ -225,9 +230,7 @@ def rows_text(title: str, rows: list[Row]) -> str:
 
 
 def part_text(name: str, part: Any) -> str:
-    """Names a crowd's arguments, so that a shortened run cannot pass for a whole one."""
-    text, arguments = rows_text(name, ON_SALE_PARTS[name](part)), part["settings"].get("arguments")
-    return f"{text}\n\nMeasured with `{arguments}`." if arguments else text
+    return f"### `{name}`\n\n{setup_text(name, part['settings'])}\n\n{rows_text(name, ON_SALE_PARTS[name](part))}"
 
 
 def on_sale_text(results: Results) -> str:

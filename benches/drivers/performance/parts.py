@@ -45,6 +45,8 @@ STEADY_PER_S = 5000
 # Below the sustained rate of d99df7a, so that neither build gives up.
 LONG_SALE_RATE = 6000
 SHORT_RUN_S = 3
+# Long enough for snapshots to count.
+SNAPSHOTS_RUN_S = 10
 PEER_ROUNDS_MAX = 3
 MINUTE_S = 60
 # Well below the provider's limit, so that neither build queues.
@@ -161,7 +163,7 @@ def stages(options: Namespace) -> None:
 def record_crowd(options: Namespace, arguments: str, outage_s: int = 0, arrivals_s: int = 0) -> None:
     arguments += f" --guests-per-address={GUESTS_PER_ADDRESS}"
     run = partial(run_crowd, os.environ[OURS], VENUE, arguments, outage_s=outage_s, arrivals_s=arrivals_s)
-    record(options.current, options, [OURS], {"arguments": arguments}).alternate({OURS: run}, 1)
+    record(options.current, options, [OURS], {"arguments": arguments, "outage_s": outage_s}).alternate({OURS: run}, 1)
 
 
 def crowd(options: Namespace, *, has_faults: bool = False, has_room: bool = True, has_script: bool = False) -> None:
@@ -253,7 +255,7 @@ def same_sale(options: Namespace) -> None:
 
 
 def spaces(options: Namespace) -> None:
-    settings = {"rounds": min(options.pairs, PEER_ROUNDS_MAX), "seconds": options.seconds or 2}
+    settings = {"rounds": options.pairs, "seconds": options.seconds or SNAPSHOTS_RUN_S}
     settings |= {"workloads": "ABC", "batches": [1, 16], "connections": 256, "records": 50_000, "partitions": None}
 
     def run() -> Any:
