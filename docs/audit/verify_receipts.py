@@ -23,6 +23,8 @@ RECEIPT = "spacegrid-receipt-1"
 SEAL = "spacegrid-seal-1/"
 # An editor or a mail program may have replaced the dash before a signature.
 SIGNATURE = re.compile(KEY_NAME + r"\s+([A-Za-z0-9+/]{91}=)")
+WRAPPED_SIGNATURE = re.compile(KEY_NAME + r"\s+((?:[A-Za-z0-9+/]\n?){91}=)")
+FIRST_LINE = re.compile(f"(?:{RECEIPT}|{SEAL}\\S+)$", re.MULTILINE)
 FILE_BYTES_MAX = 64 << 20
 # The steps that can take the lot from a bid, in the words of an explanation.
 LATER_RESULTS = {
@@ -126,21 +128,31 @@ def text_of(path: Path) -> str:
     return text
 
 
+def lines_of(path: Path) -> list[str]:
+    """Undoes what mail programs do: quoting, wrapped signatures, and words before a note's first line."""
+    text = "\n".join(" ".join(line.lstrip("> \t\ufeff").split()) for line in text_of(path).splitlines())
+    text = WRAPPED_SIGNATURE.sub(lambda found: f"{KEY_NAME} {''.join(found[1].split())}\n", text)
+    return FIRST_LINE.sub(r"\n\g<0>", text).splitlines()
+
+
 def read_notes(path: Path, keys: list[str]) -> list[Note]:
     """The signed notes in a file. Any other text around them is skipped, such as that of an email."""
     by_id = {key.split("+")[1]: base64.b64decode(key.split("+", 2)[2])[1:] for key in keys}
     notes: list[Note] = []
     lines: list[str] = []
-    for line in (" ".join(line.lstrip("> \t\ufeff").split()) for line in text_of(path).splitlines()):
-        if line == RECEIPT or line.startswith(SEAL):
+    for line in lines_of(path):
+        name = f"note {len(notes) + 1} of {path}"
+        if FIRST_LINE.match(line):
             if lines:
                 break
             lines = [line]
-        elif lines and (signed := SIGNATURE.search(line)):
+        elif signed := SIGNATURE.search(line):
+            if not lines:
+                raise UnusableError(f"{name} lacks its first line: use the file as it was saved")
             text, signature = "".join(line + "\n" for line in lines), base64.b64decode(signed[1])
-            name, key_id = f"note {len(notes) + 1} of {path}", signature[:4].hex()
+            key_id = signature[:4].hex()
             if key_id not in by_id:
-                raise UnusableError(f"{name} needs the key {KEY_NAME}+{key_id}+..., which receipt_keys lists")
+                raise UnusableError(f"{name} needs the key {KEY_NAME}+{key_id}+... from the conditions of sale")
             if not is_signed(by_id[key_id], text.encode(), signature[4:]):
                 raise UnusableError(f"{name} was changed after it was signed, or the key is mistyped")
             notes.append(Note(text))

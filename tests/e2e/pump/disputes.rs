@@ -314,7 +314,14 @@ fn each_receipt_is_explained(files: &Files, keys: [&str; 2], replies: &[Value; 4
 
     let windows = format!("\u{feff}{}", all.replace('\n', "\r\n"));
     let quoted = format!("You wrote:\n> {}", all.replace('\n', " \n> "));
+    let wrap = |line: &str| match line.split_at_checked(72) {
+        Some((start, rest)) => format!("{start}\n{rest}\n"),
+        None => format!("{line}\n"),
+    };
     let saved = [
+        format!("My receipts: {all}").into_bytes(),
+        all.lines().map(wrap).collect::<String>().into_bytes(),
+        all.replace("-receipts ", "-receipts\n").into_bytes(),
         windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         windows.into_bytes(),
         quoted.replace('\u{2014}', "-").into_bytes(),
@@ -330,6 +337,7 @@ fn each_receipt_is_explained(files: &Files, keys: [&str; 2], replies: &[Value; 4
             "changed after it was signed",
         ),
         (all[..all.len() - 20].to_owned(), "no whole signature"),
+        (all[1..].to_owned(), "lacks its first line"),
         ("Dear sirs".to_owned(), "has no receipt"),
     ];
     for (file, reason) in unusable {
