@@ -161,10 +161,10 @@ def audit(run: Run, is_final: bool) -> None:
     for check in checks:
         try:
             check(run)
-        except NotReady:
+        except NotReady as cause:
             # During a fault, a later audit makes up for it.
             if is_final:
-                run.fail("the auditor's queries succeed", f"one of {check.__name__} has failed")
+                run.fail("the auditor's queries succeed", f"one of {check.__name__} has failed: {cause}")
 
 
 def check_coverage(run: Run) -> None:

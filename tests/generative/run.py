@@ -126,7 +126,7 @@ class Run:
         """The reply of a request that a step needs, such as a look at a page."""
         exchange = self.attempt(by, name, **fields)
         if not exchange.is_ok:
-            raise NotReady
+            raise NotReady(f"{name} answered {exchange.status} {exchange.code}")
         return exchange.reply
 
     def has_level(self, level: int) -> bool:

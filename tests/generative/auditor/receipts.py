@@ -57,7 +57,7 @@ def sealed_commitments(run: Run, sale_id: str, lot: str) -> Counter[bytes] | Non
     if read.code == "not_found" or (read.is_ok and read.reply["status"] != "sealed"):
         return None
     if not read.is_ok:
-        raise NotReady
+        raise NotReady(read.reply)
     hashes = [bytes.fromhex(one) for one in read.reply.get("commitments", [])]
     if read.reply["note"].split("\n")[1:3] != [str(len(hashes)), base64.b64encode(root_of(hashes)).decode()]:
         run.fail("a seal has the root of its commitments", str(read.reply))
@@ -65,8 +65,13 @@ def sealed_commitments(run: Run, sale_id: str, lot: str) -> Counter[bytes] | Non
 
 
 def end_sale(run: Run, sale_id: str) -> None:
-    if run.attempt(run.auditor, "cancel_sale", sale_id=sale_id).is_ok:
-        until(lambda: not run.call(run.auditor, "my_sale", sale_id=sale_id)["sale"]["unfinished"], END_TIMEOUT_S)
+    def has_ended() -> bool:
+        read = run.attempt(run.auditor, "my_sale", sale_id=sale_id)
+        # Cancelling a draft deletes it.
+        return read.code == "not_found" or (read.is_ok and not read.reply["sale"]["unfinished"])
+
+    if run.attempt(run.auditor, "cancel_sale", sale_id=sale_id).is_ok and not until(has_ended, END_TIMEOUT_S):
+        raise NotReady(f"the cancelled sale {sale_id} does not end")
 
 
 def check_secrets(run: Run, content: str, place: str) -> None:
@@ -101,13 +106,16 @@ def check_folder(run: Run, folder: Path, texts: list[str], included: list[bool])
 def export(run: Run, sale_id: str, lot: str) -> Path:
     site, folder = run.world.site, run.world.folder / "dispute"
 
+    answers = []
+
     def is_signed() -> bool:
         shutil.rmtree(folder, ignore_errors=True)
         words = ["audit", "dispute", sale_id, f"--lot={lot}", f"--out={folder}", f"--database-url={site.sql}"]
-        return "fingerprint" in site.admin(*words, may_fail=True)
+        answers.append(site.admin(*words, may_fail=True))
+        return "fingerprint" in answers[-1]
 
     if not until(is_signed, END_TIMEOUT_S):
-        raise NotReady
+        raise NotReady(answers[-1])
     return folder
 
 
