@@ -109,7 +109,8 @@ fn not_found(message: &str) -> Failure {
 
 fn no_lot(name: &str) -> Failure {
     not_found(&format!(
-        "the sale's history has no lot {name}: check the number, and whether pump.retention_changes_days has passed"
+        "this database has no history of the sale's lot {name}: check the number. The history ends after \
+         pump.retention_changes_days, and a database that was empty at a restore lacks it: name the old one with --database-url"
     ))
 }
 
