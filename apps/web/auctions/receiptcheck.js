@@ -52,6 +52,18 @@ function findingsText(findings) {
   return [...texts.slice(0, NAMED_MAX), more].join(" ").trim();
 }
 
+/** Compares texts, because a receipt has another signature after a change of the key. @param {Receipt[]} receipts @param {Receipt[]} others */
+function without(receipts, others) {
+  const texts = new Set(others.map(({ text }) => text));
+  return receipts.filter(({ text }) => !texts.has(text));
+}
+
+/** For an open lot, where the bidder can still act. @param {Receipt[]} lost this device's receipts that the grid does not have */
+function lostText(lost) {
+  const latest = lost[lost.length - 1];
+  return t("The auction house no longer has your bid of {money} from {time}. Bid again if you want this lot.", { money: money(latest.amount), time: when(latest.at) });
+}
+
 /** Runs a check whenever its subject has changed, and again after a failure. @param {() => Promise<void>} run @param {() => void} onFailed */
 function checking(run, onFailed) {
   let subject = "";
@@ -89,7 +101,7 @@ export class LotReceipts {
       this.sealNote = undefined;
     }
     this.lot = { number: now.lot, label, isOver };
-    this.checkIfNew([now.lot, isOver && now.step, sale.paddle, Boolean(sale.ownLots.get(now.lot)?.maximum)]);
+    this.checkIfNew([now.lot, isOver && now.step, sale.paddle, sale.ownLots.get(now.lot)?.maximum]);
   }
 
   /** @param {"error" | "good" | "info"} kind @param {string} text */
@@ -107,9 +119,7 @@ export class LotReceipts {
     const { sale } = this;
     const kept = await this.kept(lot);
     const fetched = sale.paddle === undefined ? [] : await fetchReceipts(sale.id, lot);
-    // After a change of the key, the same receipt has another signature.
-    const known = new Set(kept.map(({ text }) => text));
-    return { all: [...kept, ...fetched.filter(({ text }) => !known.has(text))], keptCount: kept.length };
+    return { all: [...kept, ...without(fetched, kept)], keptCount: kept.length, lost: sale.paddle === undefined ? [] : without(kept, fetched) };
   }
 
   async check() {
@@ -120,13 +130,18 @@ export class LotReceipts {
       show(at("receipts-more"), false);
       return this.say("info", t("This lot has no seal, because its sale began before there were receipts."));
     }
-    const { all, keptCount } = await this.receipts(number);
+    const { all, keptCount, lost } = await this.receipts(number);
     if (!isStillShown()) {
       return;
     }
     show(at("receipts-part"), all.length > 0);
     const elsewhere = isOver && keptCount < all.length ? t("Some of your bids were not placed on this device, so their receipts came from the auction house just now.") : "";
     write(at("receipts-hint"), isOver ? elsewhere : t("Each of your bids has a signed receipt. After the hammer, this page checks that all were counted."));
+    if (!isOver) {
+      // A bid after the lost one has replaced it.
+      const isLatestLost = lost.length > 0 && all.every((receipt) => receipt.at <= lost[lost.length - 1].at);
+      this.say("error", isLatestLost ? lostText(lost) : "");
+    }
     const { findings, note } = isOver && all.length > 0 ? await check(sale.id, number, all) : {};
     if (findings && isStillShown()) {
       this.sealNote = note;
@@ -174,12 +189,14 @@ export class SaleReceipts {
       // After a restore, another result can have the same step.
       const result = `${now?.step} ${now?.ends_at}`;
       const findings = isOpen ? null : receipts.every(({ countedIn }) => countedIn === result) ? [] : (await check(sale.id, lot, receipts)).findings;
+      const lost = isOpen && sale.paddle !== undefined && !sale.ownLots.has(lot) ? without(receipts, await fetchReceipts(sale.id, lot)) : [];
       if (findings?.length === 0) {
         counted += 1;
         now && markCounted(receipts, result);
-      } else if (findings) {
+      } else if (findings || lost.length > 0) {
         const label = sale.ownLots.get(lot)?.lot.label ?? (await grid.call("lot", { sale_id: sale.id, lot })).about.label;
-        problems.push(make("a", { href: lotAddress(sale.id, lot) }, t("Lot {label}", { label })), `: ${findingsText(findings)} `);
+        const link = make("a", { href: lotAddress(sale.id, lot) }, t("Lot {label}", { label }));
+        problems.push(link, `: ${findings ? findingsText(findings) : lostText(lost)}`, make("br", {}));
       }
     }
     say(element, problems.length > 0 ? "error" : "good", counted > 0 ? t("On the closed lots, all your bids from this device were counted.") : "");

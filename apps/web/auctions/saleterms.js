@@ -106,10 +106,11 @@ function receiptLines({ has_receipts: hasReceipts }) {
     return [];
   }
   const [key, part] = [make("code", { id: "receipt-key" }), at("terms-part")];
-  const read = () => part.open && grid.call("receipt_keys", undefined).then(({ keys }) => keys[0].key, failureText).then((text) => (key.textContent = text));
+  // Receipts from before a rotation need the earlier keys.
+  const read = () => part.open && grid.call("receipt_keys", undefined).then(({ keys }) => keys.map((one) => one.key).join(" "), failureText).then((text) => (key.textContent = text));
   part.ontoggle = read;
   void read();
-  return [t("Each accepted bid gets a signed receipt, and each result is sealed over all bids. This key verifies both:"), key];
+  return [t("Each accepted bid gets a signed receipt, and each result is sealed over all bids. Keys to verify both, the current one first:"), key];
 }
 
 let shownAs = "";
