@@ -5045,7 +5045,7 @@ export type SaleTerms = {
 
 /** A lot's latest seal. */
 export type SealPage = {
-  /** At most 2,048 of the seal's commitments, in the order of the bids. */
+  /** At most 1,536 of the seal's commitments, in the order of the bids. */
   commitments?: Array<TreeHash>;
   /** The same as a signed C2SP checkpoint. */
   note?: string;

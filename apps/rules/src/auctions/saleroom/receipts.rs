@@ -17,7 +17,8 @@ const COMMITMENT_BATCH: usize = 256;
 /// The cost of one commitment, in steps of the work budget.
 const COMMITMENT_STEPS: u64 = 256;
 /// A page of commitments keeps its partition busy for 1 to 2 ms.
-const COMMITMENTS_LISTED_MAX: usize = 2_048;
+/// With its seal, a page must fit into a WebSocket reply of 128 KiB.
+const COMMITMENTS_LISTED_MAX: usize = 1_536;
 /// A gateway signs a page of receipts in about 2 ms.
 const RECEIPTS_LISTED_MAX: usize = 100;
 

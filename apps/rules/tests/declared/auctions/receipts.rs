@@ -58,6 +58,8 @@ impl Room {
         let mut commitments = Vec::new();
         loop {
             let mut page = self.query(9, "Seal", json!({"lot": 1, "skip": commitments.len()}));
+            // A WebSocket reply has at most 128 KiB, and also holds the signed seal.
+            assert!(page.to_string().len() < 120 << 10);
             let Value::Array(more) = page["commitments"].take() else {
                 assert_eq!(page["seal"]["root"], root(&commitments), "{page}");
                 return (page["seal"].take(), commitments);

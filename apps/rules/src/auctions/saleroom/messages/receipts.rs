@@ -148,7 +148,7 @@ pub struct SealPage {
     /// The same as a signed C2SP checkpoint.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
-    /// At most 2,048 of the seal's commitments, in the order of the bids.
+    /// At most 1,536 of the seal's commitments, in the order of the bids.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commitments: Vec<TreeHash>,
 }
