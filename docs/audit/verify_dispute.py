@@ -19,10 +19,8 @@ import json
 import os
 import re
 import sys
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
-from functools import cache
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -40,6 +38,7 @@ COMMITMENTS = "commitments.txt"
 # Folders of earlier versions lack these, and a lot without a seal has no commitments.
 OPTIONAL = ("verify_dispute.py", "verify_proof.py", "verify_receipts.py", COMMITMENTS)
 HASH = re.compile("[0-9a-f]{64}")
+MONEY_FIELDS = {"amount", "currency"}
 EPOCH = datetime(1970, 1, 1)
 # A shorter time between two segments is no interruption.
 GAP_MIN = timedelta(seconds=1)
@@ -131,33 +130,31 @@ class InvalidError(Exception):
     """The folder fails verification, for the reasons in `args`."""
 
 
-@dataclass
 class Change:
     """The content of a valid proof."""
 
-    place: tuple[int, int, int]
-    at: datetime
-    sale_id: str
-    type: str
-    body: dict[str, Any]
-
-    @property
-    def name(self) -> str:
-        return "-".join(map(str, self.place))
-
-    def get(self, path: str) -> Any:
-        value: Any = self.body
-        try:
-            for key in keys_of(path):
-                value = value[key]
-        except (KeyError, TypeError):
-            return None
-        return value
+    def __init__(self, fact: Any) -> None:
+        ((self.type, body),) = json.loads(fact["payload"])["Domain"]["Saleroom"].items()
+        self.place = (int(fact["partition"]), int(fact["log_index"]), int(fact["seq"]))
+        self.name = "{}-{}-{}".format(*self.place)
+        self.at = EPOCH + timedelta(milliseconds=fact["at_ms"])
+        self.sale_id: str = fact["entity"]
+        # Returns the value at a path such as `now/price`, or None.
+        self.get: Callable[[str], Any] = by_path(body).get
+        self.line = line_of(self) if self.type in PHRASES else ""
 
 
-@cache
-def keys_of(path: str) -> tuple[str, ...]:
-    return tuple(path.split("/"))
+def by_path(body: dict[str, Any], prefix: str = "") -> dict[str, Any]:
+    """A sum of money is one value. Any other object is only `True`, beside the paths of its fields."""
+    values = {}
+    for key, value in body.items():
+        path = sys.intern(prefix + key)
+        if type(value) is dict and value.keys() != MONEY_FIELDS:
+            values[path] = True
+            values.update(by_path(value, path + "/"))
+        else:
+            values[path] = value
+    return values
 
 
 def require_none(problems: list[str]) -> None:
@@ -203,8 +200,8 @@ def parse_time(text: str) -> datetime:
 
 
 def check_files(folder: Path) -> dict[str, str]:
-    """Compares the folder with its list of checksums. Returns the hash of each file by its name."""
-    found = {name: hash_file(path) for name, path in files_in(str(folder))}
+    """Returns the listed hash of each file, and checks it unless `read_proof` will."""
+    found = dict(files_in(str(folder)))
     if found.pop(CHECKSUMS, None) is None:
         raise InvalidError(f"{CHECKSUMS} is missing from {folder}")
     lines = (folder / CHECKSUMS).read_text(encoding="utf-8").splitlines()
@@ -215,10 +212,10 @@ def check_files(folder: Path) -> dict[str, str]:
             problems.append(f"{name} is missing")
         elif name not in listed or not (name in TEXTS + OPTIONAL or name.startswith(("proofs/", "video/"))):
             problems.append(f"{name} is extra")
-        elif found[name] != listed[name]:
+        elif not name.startswith("proofs/") and hash_file(found[name]) != listed[name]:
             problems.append(f"{name} was changed")
     require_none(problems)
-    return found
+    return listed
 
 
 class Proofs:
@@ -262,15 +259,15 @@ class Proofs:
         return known.get((height, place)) == node, path
 
 
-def read_proof(folder: str, name: str, proofs: Proofs) -> Change:
+def read_proof(folder: str, name: str, listed_hash: str, proofs: Proofs) -> Change:
+    content = b"".join(blocks_of(f"{folder}/{name}"))
+    if hashlib.sha256(content).hexdigest() != listed_hash:
+        raise InvalidError(f"{name} was changed")
     try:
-        proof = json.loads(b"".join(blocks_of(f"{folder}/{name}")))
+        proof = json.loads(content)
         if wrong := proofs.wrong_with(proof):
             raise InvalidError(f"{name}: {wrong}")
-        fact = proof["fact"]
-        ((change_type, body),) = json.loads(fact["payload"])["Domain"]["Saleroom"].items()
-        place = (int(fact["partition"]), int(fact["log_index"]), int(fact["seq"]))
-        change = Change(place, EPOCH + timedelta(milliseconds=fact["at_ms"]), fact["entity"], change_type, body)
+        change = Change(proof["fact"])
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise InvalidError(f"{name} is no proof of a sale's change: {error!r}") from error
     if change.type not in PHRASES or name != f"proofs/{change.name}.json":
@@ -302,16 +299,19 @@ def is_absentee_bid(change: Change) -> bool:
 def line_of(change: Change) -> str:
     line = f"{format_time(change.at)}  {change.name:<12}  "
     for template, path in PHRASES[change.type]:
-        value = "absentee_bid" if path == "event" and is_absentee_bid(change) else change.get(path)
-        if value is not None and "{text}" in template:
+        if (value := change.get(path)) is None:
+            continue
+        if "{text}" in template:
             line += template.replace("{text}", json.dumps(value, ensure_ascii=False))
-        elif value is not None:
+        elif path == "event" and is_absentee_bid(change):
+            line += template.replace("{}", "absentee bid")
+        else:
             line += template.replace("{}", words(value))
     return line
 
 
 def check_timeline(folder: Path, changes: list[Change]) -> None:
-    expected = [f"{FORMAT}, sale {changes[0].sale_id}", "", *map(line_of, changes), ""]
+    expected = [f"{FORMAT}, sale {changes[0].sale_id}", "", *(change.line for change in changes), ""]
     lines = (folder / "timeline.txt").read_bytes().decode(errors="replace").split("\n")
     for number, (line, proved) in enumerate(zip_longest(lines, expected), 1):
         if line != proved:
@@ -411,7 +411,7 @@ def seal_line(lot: SealedLot) -> str:
 def verify(folder: Path, keys: list[bytes]) -> tuple[SealedLot, list[str]]:
     """Returns the lot of a valid folder and the report on it, or raises InvalidError."""
     hashes, proofs, path = check_files(folder), Proofs(keys), str(folder)
-    read = (read_proof(path, name, proofs) for name in sorted(hashes) if name.startswith("proofs/"))
+    read = (read_proof(path, name, hashes[name], proofs) for name in sorted(hashes) if name.startswith("proofs/"))
     changes = sorted(read, key=lambda change: change.place)
     check_subject(changes)
     commitments = read_commitments(folder, hashes)
@@ -423,7 +423,7 @@ def verify(folder: Path, keys: list[bytes]) -> tuple[SealedLot, list[str]]:
     lot = SealedLot(changes, commitments)
     return lot, [
         f"VALID: {len(changes)} proofs, the timeline and {segments} video segments of sale {changes[0].sale_id}",
-        *(line_of(latest[change_type]) for change_type in ("Listed", "Step") if change_type in latest),
+        *(latest[change_type].line for change_type in ("Listed", "Step") if change_type in latest),
         seal_line(lot),
         *(f"NOTE: {note}" for note in notes),
         f"Fingerprint: {hash_file(f'{folder}/{CHECKSUMS}')}",

@@ -9,7 +9,7 @@ import base64
 import hashlib
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -44,8 +44,7 @@ class Logged(Protocol):
     """A change with a valid proof."""
 
     type: str
-
-    def get(self, path: str) -> Any: ...
+    get: Callable[[str], Any]
 
 
 @dataclass(frozen=True)
