@@ -234,10 +234,21 @@ pub(crate) struct BulkResults {
 enum BulkResult {
     Done(SpaceResult),
     Failed {
-        /// Its `code`, `message` and any `detail`.
-        #[schemars(with = "serde_json::Map<String, Value>")]
+        #[schemars(schema_with = "error_schema")]
         error: Value,
     },
+}
+
+fn error_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({
+        "type": "object",
+        "properties": {
+            "code": {"$ref": "#/components/schemas/Code"},
+            "message": {"type": "string"},
+            "detail": {"$ref": "#/components/schemas/Detail"},
+        },
+        "required": ["code", "message"],
+    })
 }
 
 impl Bulk {

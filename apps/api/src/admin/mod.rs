@@ -68,6 +68,7 @@ pub(crate) fn admin_routes() -> AdminRoutes<Arc<Shared>> {
             "After a restore: get the status, book a record, or confirm that all are supplied.",
         )
         .takes::<reconciliation::ActionRequest>()
+        .returns::<reconciliation::ActionResponse>()
         .change("/archive", ended::archive)
         .described(
             "archive",

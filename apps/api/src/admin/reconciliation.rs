@@ -1,5 +1,6 @@
 //! The admin routes of `grid reconcile`.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use app_api_core::{CoreExt, calls};
@@ -15,6 +16,7 @@ use gateway::protocol::page::{Page, Paging};
 use gateway::{Author, Failure, Shared};
 use grid::Read;
 use serde::Deserialize;
+use serde_json::json;
 use uuid::Uuid;
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -32,6 +34,21 @@ pub(super) struct ActionRequest {
     record: Option<Box<ProviderRecord>>,
     #[serde(default)]
     resolution: Resolution,
+}
+
+/// Describes the variants of the rules' `Done` that an action can have.
+pub(super) struct ActionResponse;
+
+impl schemars::JsonSchema for ActionResponse {
+    fn schema_name() -> Cow<'static, str> {
+        "ReconciliationResult".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        let (object, text) = (json!({"type": "object"}), json!({"type": "string"}));
+        let fields = json!({"not_restored": object, "progress": object, "state": text});
+        schemars::json_schema!({"type": "object", "properties": fields})
+    }
 }
 
 fn check_upgraded(shared: &Shared) -> Result<(), Failure> {
