@@ -81,7 +81,7 @@ def crowd(part: Any) -> list[Row]:
         Row("seconds in which the seat rule allowed admissions", seconds),
         Row("use of the provider's rate in them, %", 100 * pages / ENDPOINT_PER_S / max(1, seconds), least=85),
         Row("waiting page at p95, s", buyers["connect"]["p95_s"], most=1),
-        Row("from the link to a place at p95, s", buyers["place"]["p95_s"], most=2),
+        Row("from the link to a place at p95, s", buyers["place"]["p95_s"], most=1),
         Row("hold at p95, s", buyers["hold"]["p95_s"], most=1),
         Row("payment page at p95, s", buyers["page"]["p95_s"], most=3),
         Row("tickets at p95, s", buyers["tickets"]["p95_s"], most=3),
@@ -143,7 +143,7 @@ def arrivals(part: Any) -> list[Row]:
     return [
         Row("buyers", people, least=20_000),
         Row("waiting page at p95, s", buyers["connect"]["p95_s"], most=1),
-        Row("from the link to a place at p95, s", buyers["place"]["p95_s"], most=2),
+        Row("from the link to a place at p95, s", buyers["place"]["p95_s"], most=1),
         Row("buyers who saw their position, %", 100 * buyers["with_position"] / people, least=100),
         Row("a buyer's slowest poll at p95, s", buyers["poll"]["p95_s"], most=1),
         Row("the nodes' ms for an arrival", 1000 * run["arrivals_s"] / people),
