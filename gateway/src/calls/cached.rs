@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::context::{CallResult, Work};
 use super::operation::Requester;
 use super::partial::{OtherFields, without};
 use super::raw_request::RawRequest;
+use super::response::{CallResult, Work};
 use crate::auth::Caller;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;

@@ -13,9 +13,10 @@ use schemars::JsonSchema;
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::context::{CallContext, CallResponse, Work};
+use super::context::CallContext;
 use super::operation::Requester;
 use super::raw_request::{PathParams as _, PathValues, RawRequest, path_param_names};
+use super::response::{CallResponse, Work};
 use super::{cached, partial};
 use crate::acts;
 use crate::auth::authorisation::{Action, Permission};

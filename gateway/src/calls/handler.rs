@@ -7,8 +7,9 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
 use super::call::{Call, Decoded, Signature, StartFn};
-use super::context::{CallContext, CallResponse, CallResult};
+use super::context::CallContext;
 use super::raw_request::{PathParams, RawRequest, query_fields};
+use super::response::{CallResponse, CallResult};
 use crate::auth::authorisation::Permission;
 use crate::failure::Failure;
 use crate::protocol::unknown_fields::schema_of;

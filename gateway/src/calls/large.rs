@@ -10,10 +10,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span};
 
 use super::call::{BodyGuard, Call};
-use super::context::{CallContext, CallResult};
+use super::context::CallContext;
 use super::guard::entity_in;
 use super::operation::Requester;
 use super::raw_request::{PathValues, RawRequest};
+use super::response::CallResult;
 use crate::auth::Caller;
 use crate::body_budget::{Reservation, Tier, parsing_bytes};
 use crate::effects;

@@ -18,14 +18,16 @@ pub(crate) mod large;
 pub mod operation;
 pub mod partial;
 mod raw_request;
+mod response;
 mod table;
 mod untagged;
 
 pub use crate::auth::authorisation::Permission;
 pub use call::{BodyGuard, Call, Cost, Decoded, Precheck, ReadTarget, Signature, StartFn};
-pub use context::{CallContext, CallResponse, CallResult, Positioned, Work};
+pub use context::CallContext;
 pub use handler::{Input, Serve};
 pub use operation::{Operation, Requester, derived_bits};
 pub use raw_request::{PathValues, RawRequest};
+pub use response::{CallResponse, CallResult, Positioned, Work};
 pub use table::{CallTable, TopicKind};
 pub use untagged::Untagged;
