@@ -4275,7 +4275,7 @@ export type ReadPlan = {
 
 /** A public key for receipts and seals. */
 export type ReceiptKey = {
-  /** Whether the operator has withdrawn the key. It still verifies older notes, but so it would a thief's. */
+  /** Whether the operator has withdrawn the key. A valid signature by such a key is no proof, because the key may have been stolen. */
   is_withdrawn: boolean;
   /** The verifier key of C2SP's signed notes: `spacegrid-receipts+ID+KEY`. */
   key: string;

@@ -9,7 +9,7 @@ use sha2::{Digest as _, Sha256};
 const LAST_RELEASE: [&str; 3] = [
     "1.1.0",
     "0.1.1",
-    "846fe5061dfe4c4fe2b544e90fb6fcdc9d7743d96de6a027391687f4f5b0325e",
+    "73a3b274bdb811e8fff27601540b027ef19885a850e14ea412594ee7c71f2e15",
 ];
 
 fn root() -> PathBuf {

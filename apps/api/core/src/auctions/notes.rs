@@ -25,7 +25,7 @@ const ALGORITHM: u8 = 1;
 pub struct ReceiptKey {
     /// The verifier key of C2SP's signed notes: `spacegrid-receipts+ID+KEY`.
     pub key: String,
-    /// Whether the operator has withdrawn the key. It still verifies older notes, but so it would a thief's.
+    /// Whether the operator has withdrawn the key. A valid signature by such a key is no proof, because the key may have been stolen.
     pub is_withdrawn: bool,
 }
 
