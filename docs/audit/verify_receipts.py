@@ -21,9 +21,8 @@ KEY_NAME = "spacegrid-receipts"
 KEY = re.compile(KEY_NAME + r"\+[0-9a-f]{8}\+([A-Za-z0-9+/]{44})")
 RECEIPT = "spacegrid-receipt-1"
 SEAL = "spacegrid-seal-1/"
-# An editor or a mail program may have replaced the dash before a signature.
-SIGNATURE = re.compile(KEY_NAME + r"\s+([A-Za-z0-9+/]{91}=)")
-WRAPPED_SIGNATURE = re.compile(KEY_NAME + r"\s+((?:[A-Za-z0-9+/]\n?){91}=)")
+# An editor or a mail program may have replaced the dash before a signature, and wrapped the signature.
+SIGNATURE = re.compile(KEY_NAME + r"\s+((?:[A-Za-z0-9+/]\n?){91}=)")
 FIRST_LINE = re.compile(f"(?:{RECEIPT}|{SEAL}\\S+)$", re.MULTILINE)
 FILE_BYTES_MAX = 64 << 20
 # The steps that can take the lot from a bid, in the words of an explanation.
@@ -130,7 +129,7 @@ def text_of(path: Path) -> str:
 def lines_of(path: Path) -> list[str]:
     """Undoes what mail programs do: quoting, wrapped signatures, and words before a note's first line."""
     text = "\n".join(" ".join(line.lstrip("> \t\ufeff").split()) for line in text_of(path).splitlines())
-    text = WRAPPED_SIGNATURE.sub(lambda found: f"{KEY_NAME} {''.join(found[1].split())}\n", text)
+    text = SIGNATURE.sub(lambda found: f"{KEY_NAME} {''.join(found[1].split())}\n", text)
     return FIRST_LINE.sub(r"\n\g<0>", text).splitlines()
 
 
