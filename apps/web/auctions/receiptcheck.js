@@ -58,10 +58,16 @@ function without(receipts, others) {
   return receipts.filter(({ text }) => !texts.has(text));
 }
 
-/** For an open lot, where the bidder can still act. @param {Receipt[]} lost this device's receipts that the grid does not have */
-function lostText(lost) {
-  const latest = lost[lost.length - 1];
-  return t("The auction house no longer has your bid of {money} from {time}. Bid again if you want this lot.", { money: money(latest.amount), time: when(latest.at) });
+/**
+ * The warning for an open lot if the grid lacks the visitor's latest bid, or else "". An earlier lost bid has been replaced.
+ * @param {Receipt[]} kept this device's receipts @param {Receipt[]} fetched the grid's
+ */
+function lostText(kept, fetched) {
+  const lost = without(kept, fetched).at(-1);
+  if (!lost || [...kept, ...fetched].some((receipt) => receipt.at > lost.at)) {
+    return "";
+  }
+  return t("The auction house no longer has your bid of {money} from {time}. Bid again if you want this lot.", { money: money(lost.amount), time: when(lost.at) });
 }
 
 /** Runs a check whenever its subject has changed, and again after a failure. @param {() => Promise<void>} run @param {() => void} onFailed */
@@ -119,7 +125,7 @@ export class LotReceipts {
     const { sale } = this;
     const kept = await this.kept(lot);
     const fetched = sale.paddle === undefined ? [] : await fetchReceipts(sale.id, lot);
-    return { all: [...kept, ...without(fetched, kept)], keptCount: kept.length, lost: sale.paddle === undefined ? [] : without(kept, fetched) };
+    return { all: [...kept, ...without(fetched, kept)], keptCount: kept.length, lost: sale.paddle === undefined ? "" : lostText(kept, fetched) };
   }
 
   async check() {
@@ -138,9 +144,7 @@ export class LotReceipts {
     const elsewhere = isOver && keptCount < all.length ? t("Some of your bids were not placed on this device, so their receipts came from the auction house just now.") : "";
     write(at("receipts-hint"), isOver ? elsewhere : t("Each of your bids has a signed receipt. After the hammer, this page checks that all were counted."));
     if (!isOver) {
-      // A bid after the lost one has replaced it.
-      const isLatestLost = lost.length > 0 && all.every((receipt) => receipt.at <= lost[lost.length - 1].at);
-      this.say("error", isLatestLost ? lostText(lost) : "");
+      this.say("error", lost);
     }
     const { findings, note } = isOver && all.length > 0 ? await check(sale.id, number, all) : {};
     if (findings && isStillShown()) {
@@ -189,14 +193,16 @@ export class SaleReceipts {
       // After a restore, another result can have the same step.
       const result = `${now?.step} ${now?.ends_at}`;
       const findings = isOpen ? null : receipts.every(({ countedIn }) => countedIn === result) ? [] : (await check(sale.id, lot, receipts)).findings;
-      const lost = isOpen && sale.paddle !== undefined && !sale.ownLots.has(lot) ? without(receipts, await fetchReceipts(sale.id, lot)) : [];
+      // Saves a request for each lot on which the latest bid is the visitor's maximum.
+      const isMaximum = sale.ownLots.get(lot)?.maximum?.amount === receipts.at(-1)?.amount.amount;
+      const lost = isOpen && sale.paddle !== undefined && !isMaximum ? lostText(receipts, await fetchReceipts(sale.id, lot)) : "";
       if (findings?.length === 0) {
         counted += 1;
         now && markCounted(receipts, result);
-      } else if (findings || lost.length > 0) {
+      } else if (findings || lost) {
         const label = sale.ownLots.get(lot)?.lot.label ?? (await grid.call("lot", { sale_id: sale.id, lot })).about.label;
         const link = make("a", { href: lotAddress(sale.id, lot) }, t("Lot {label}", { label }));
-        problems.push(link, `: ${findings ? findingsText(findings) : lostText(lost)}`, make("br", {}));
+        problems.push(link, `: ${findings ? findingsText(findings) : lost}`, make("br", {}));
       }
     }
     say(element, problems.length > 0 ? "error" : "good", counted > 0 ? t("On the closed lots, all your bids from this device were counted.") : "");

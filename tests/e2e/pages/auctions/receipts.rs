@@ -62,8 +62,10 @@ async fn the_page_and_the_verifier_report_a_dropped_maximum() {
     bid(&mut ann, "200", 1).await;
     bid(&mut ann, "900", 2).await;
     shows_and_captures(&mut ann, "receipts-hint", "After the hammer", "1-open").await;
-    open(&mut ann, &lot).await;
     let lost = "no longer has your bid of €900.00";
+    open(&mut ann, "/bids").await;
+    ann.until(&has_text("own-sales", lost)).await;
+    open(&mut ann, &lot).await;
     shows_and_captures(&mut ann, "receipts-said", lost, "1-lost").await;
     let from_elsewhere = json!({"lot": 1, "maximum": euros("300.00")});
     sale.call("bid", person(BEN), from_elsewhere).await;
