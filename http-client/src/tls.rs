@@ -68,9 +68,20 @@ pub(crate) fn authorities_in(file: &Path) -> io::Result<Authorities> {
 }
 
 /// The cryptography of a TLS configuration. No default is compiled in, so rustls would panic without one.
+///
+/// Browsers send a key share for X25519MLKEM768, which ring lacks. A server without it asks them for a share of P-384, which costs
+/// a round trip and doubles the processor time of a visitor's arrival.
 #[expect(deprecated, reason = "see rustls in Cargo.toml")]
 pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    let provider = rustls::crypto::ring::default_provider();
+    #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+    if graviola::util::is_cpu_supported() {
+        return Arc::new(CryptoProvider {
+            kx_groups: rustls_graviola::kx::ALL_KX_GROUPS.to_vec(),
+            ..provider
+        });
+    }
+    Arc::new(provider)
 }
 
 /// Starts a TLS configuration that trusts only `roots`.

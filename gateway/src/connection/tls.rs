@@ -224,7 +224,7 @@ mod tests {
     use std::path::Path;
 
     use rustls::pki_types::ServerName;
-    use rustls::{ClientConnection, HandshakeKind};
+    use rustls::{ClientConnection, HandshakeKind, NamedGroup};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
     use tokio_rustls::TlsConnector;
@@ -326,6 +326,28 @@ mod tests {
             () = keeping => {}
             done = tokio::time::timeout(Duration::from_secs(60), changing) => done.expect("reloaded"),
         }
+    }
+
+    #[tokio::test]
+    async fn a_browsers_key_shares_need_no_second_round_trip() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let mut roots = rustls::RootCertStore::empty();
+        roots.add(issue(directory.path())).expect("a certificate");
+        let encryption = encryption(directory.path()).expect("it fits");
+        // A browser also supports P-384, but sends no share for it.
+        let mut provider = Arc::unwrap_or_clone(http_client::tls::provider());
+        let groups = &mut provider.kx_groups;
+        groups.sort_by_key(|group| group.name() == NamedGroup::secp384r1);
+        let config = rustls::ClientConfig::builder_with_provider(Arc::new(provider))
+            .with_safe_default_protocol_versions()
+            .expect("known")
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        let session = Box::pin(connect(&encryption, &TlsConnector::from(Arc::new(config)))).await;
+        let session = session.expect("trusted");
+        assert_eq!(session.handshake_kind(), Some(HandshakeKind::Full));
+        let group = session.negotiated_key_exchange_group().expect("TLS 1.3");
+        assert_eq!(group.name(), NamedGroup::X25519MLKEM768);
     }
 
     #[test]
