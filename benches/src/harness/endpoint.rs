@@ -10,9 +10,10 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
-use tokio_rustls::rustls::ClientConfig;
-use tokio_rustls::rustls::client::Resumption;
+use tokio_rustls::rustls::client::{KeyShareSelection, KeyShareSelector, Resumption};
+use tokio_rustls::rustls::crypto::SupportedKxGroup;
 use tokio_rustls::rustls::pki_types::ServerName;
+use tokio_rustls::rustls::{ClientConfig, NamedGroup};
 use uuid::Uuid;
 
 use crate::failure::Failure;
@@ -39,9 +40,27 @@ pub(crate) enum Connection {
     Tls(Box<TlsStream<TcpStream>>),
 }
 
+/// Sends the key shares that browsers send. rustls would send one for P-384, which costs some servers five times as much.
+#[derive(Debug)]
+struct BrowserKeyShares;
+
+impl KeyShareSelector for BrowserKeyShares {
+    fn select_key_shares(
+        &self,
+        _hint: Option<usize>,
+        supported: &[&'static dyn SupportedKxGroup],
+    ) -> KeyShareSelection {
+        [NamedGroup::X25519MLKEM768, NamedGroup::X25519]
+            .into_iter()
+            .filter_map(|name| supported.iter().position(|group| group.name() == name))
+            .fold(KeyShareSelection::new(), KeyShareSelection::with)
+    }
+}
+
 /// Each endpoint has its own session cache, because gateways may share a host name but not their sessions.
 fn tls_config() -> Result<Arc<ClientConfig>, Failure> {
     let mut config = Arc::unwrap_or_clone(tls::config()?);
+    config.kx_selector = &BrowserKeyShares;
     config.resumption = match identity::uses_tokens() && !identity::resumes_tls() {
         true => Resumption::disabled(),
         false => Resumption::default(),
