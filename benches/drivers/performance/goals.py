@@ -83,7 +83,8 @@ def confirmation_text(run: Any) -> str:
         f"The grid {'sustained' if run['sustained'] else '**did not sustain**'} "
         f"**{run['succeeded_per_s']:,.0f} successful requests/s** in a run of {figures['seconds'] / 60:.1f} minutes. "
         f"Latency was {at(P50)(run):,.1f} ms at p50 and {at(P99)(run):,.0f} ms at p99, SQL was "
-        f"{run['sql_lag']['p99_ms'] / 1000:.2f} s behind at p99, and {figures['failed']:,} requests failed."
+        f"{run['sql_lag']['p99_ms'] / 1000:.2f} s behind at p99, and {figures['failed']:,} requests failed. "
+        f"A request cost the nodes {run['nodes_us']:,.0f} µs."
     )
 
 

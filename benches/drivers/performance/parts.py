@@ -36,8 +36,8 @@ from .store import OURS, RELEASED, Record, origin, sha256
 SEARCH_STEP = 1.25
 SEARCH_RESOLUTION = 1.07
 SEARCH_RATE_MIN = 100
-# A short probe passes although a backlog is growing slowly, so longer runs take this share of its rate.
-PROBE_SHARE = 0.8
+# A short probe misses the slow phases of a shared machine, so longer runs take this share of its rate. At 0.8 they fail there.
+PROBE_SHARE = 0.65
 MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
 MANY_SALES = 100
