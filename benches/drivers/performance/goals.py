@@ -77,6 +77,10 @@ def goal_row(goal: Goal, results: Results) -> list[str]:
     return [title, *medians, f"{found:.2f}", bound, str(len(ours)), verdict]
 
 
+def slowest_run(part: Any) -> Any:
+    return max(part["runs"][OURS], key=at(P99))
+
+
 def confirmation_text(run: Any) -> str:
     figures = run["figures"]
     return (
@@ -136,7 +140,7 @@ def goals_text(results: Results) -> str:
     if "long-sale" in results:
         lines.append(heap_table(results["long-sale"]["runs"]))
     if "confirm" in results:
-        [run], sale = results["confirm"]["runs"][OURS], results["confirm"]["settings"][OURS]
+        run, sale = slowest_run(results["confirm"]), results["confirm"]["settings"][OURS]
         counts = run["sustained"] and sale["seconds"] >= CONFIRMATION_S
         verdict = "met" if counts and run["succeeded_per_s"] >= RATE_GOAL_PER_S else "MISSED"
         lines += [confirmation_text(run), memory_text(run), f"ten minutes at {RATE_GOAL_PER_S:,} requests/s: {verdict}"]

@@ -13,9 +13,9 @@ from typing import Any
 
 from grid_servers import NODES
 from microservices.charts import Points, column, timeline
-from page_tables import at, cell, number, table
+from page_tables import at, cell, table
 
-from .goals import HEAP_PARTS, P50, P99, WORKER_PARTS, confirmation_text, is_cut_short, memory_text, ratio
+from .goals import HEAP_PARTS, P50, P99, WORKER_PARTS, confirmation_text, is_cut_short, memory_text, ratio, slowest_run
 from .parts import MANY_SALES, bounds
 from .peers_chart import ratio_bars
 from .sale import Sale
@@ -135,11 +135,12 @@ def chart(run: Any) -> str:
 
 
 def confirm(part: Any) -> list[str]:
-    [run] = part["runs"][OURS]
-    picture = f"![Latency, SQL lag and memory during the run](../pictures/{CHART.name})"
+    run = slowest_run(part)
+    picture = f"![Latency, SQL lag and memory during the run with the highest p99](../pictures/{CHART.name})"
     heap = ", ".join(f"{run['heap_mb'][name]:,.0f} MB of {title}" for name, title in HEAP_PARTS.items())
     memory = f"{memory_text(run)}\nAt the end, the node had {heap}."
-    return [confirmation_text(run), scenario(Sale(**part["settings"][OURS])), picture, memory]
+    runs = "\n".join(f"* {confirmation_text(one)}" for one in part["runs"][OURS])
+    return [runs, scenario(Sale(**part["settings"][OURS])), picture, memory]
 
 
 def confirm_open(part: Any) -> list[str]:
@@ -171,7 +172,7 @@ def spaces(part: Any) -> list[str]:
     [run] = part["runs"][OURS]
     sides = list(next(iter(run.values())))
     rows = [
-        [title, *(number(median(map(at("requests_per_s"), runs[side]))) if side in runs else "" for side in sides)]
+        [title, *(cell(map(at("requests_per_s"), runs[side])) if side in runs else "" for side in sides)]
         for title, runs in run.items()
     ]
     return [rounds(part, part["settings"]["rounds"]), table(["operations/s", *sides], rows)]
@@ -233,7 +234,7 @@ def write_page(results: Results) -> None:
         blocks = section(results[name]) if name in results else [f"The part `{name}` is not measured."]
         texts[name.replace("-", "_")] = "\n\n".join(blocks)
     if "confirm" in results:
-        CHART.write_text(chart(results["confirm"]["runs"][OURS][0]))
+        CHART.write_text(chart(slowest_run(results["confirm"])))
     else:
         CHART.unlink(missing_ok=True)
     PAGE.write_text(Template(Path(__file__).with_name("page.md.in").read_text()).substitute(texts))

@@ -38,6 +38,8 @@ SEARCH_RESOLUTION = 1.07
 SEARCH_RATE_MIN = 100
 # A short probe misses the slow phases of a shared machine, so longer runs take this share of its rate. At 0.8 they fail there.
 PROBE_SHARE = 0.65
+# One slow minute of the machine decides a run's p99, so a single run can flatter.
+CONFIRMATIONS = 2
 MODERATE = Sale(rate=2000, seconds=10, warm_up=2, connections=1000, watchers=0, purchases=0)
 OPEN_CONNECTIONS = replace(MODERATE, rate=0, seconds=5, database=False)
 MANY_SALES = 100
@@ -126,7 +128,8 @@ def sales_in_pairs(options: Namespace, sales: dict[str, Sale], pairs: int) -> No
 def confirm(options: Namespace, *, stays_open: bool = False) -> None:
     rate = (options.open_rate if stays_open else options.rate) or search(options, stays_open=stays_open)
     sale = configured(Sale(), options, rate=rate, seconds=math.ceil(60 * options.minutes), database=True)
-    sales_in_pairs(options, {OURS: replace(sale, purchases=0) if stays_open else sale}, 1)
+    runs = 1 if stays_open else min(options.pairs, CONFIRMATIONS)
+    sales_in_pairs(options, {OURS: replace(sale, purchases=0) if stays_open else sale}, runs)
 
 
 def long_sale(options: Namespace) -> None:
@@ -292,7 +295,7 @@ class Part:
 
 PARTS = {
     "search": Part("find the sustained rate", search),
-    "confirm": Part("hold that rate for --minutes, and record the memory", confirm),
+    "confirm": Part("hold that rate twice for --minutes, and record the memory", confirm),
     "search-open": Part("find the sustained rate on open connections", partial(search, stays_open=True)),
     "confirm-open": Part("hold that rate for --minutes", partial(confirm, stays_open=True)),
     "long-sale": Part("memory and costs in --minutes, beside d99df7a; not on the page", long_sale, (RELEASED,)),
