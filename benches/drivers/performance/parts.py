@@ -36,7 +36,7 @@ from .store import OURS, RELEASED, Record, origin, sha256
 SEARCH_STEP = 1.25
 SEARCH_RESOLUTION = 1.07
 SEARCH_RATE_MIN = 100
-# A short probe misses the slow phases of a shared machine, so longer runs take this share of its rate. At 0.8 they fail there.
+# A short probe misses the slow phases of a shared machine, so longer runs take this share of its rate.
 PROBE_SHARE = 0.65
 # One slow minute of the machine decides a run's p99, so a single run can flatter.
 CONFIRMATIONS = 2
