@@ -141,8 +141,9 @@ def goals_text(results: Results) -> str:
         lines.append(heap_table(results["long-sale"]["runs"]))
     if "confirm" in results:
         run, sale = slowest_run(results["confirm"]), results["confirm"]["settings"][OURS]
-        counts = run["sustained"] and sale["seconds"] >= CONFIRMATION_S
-        verdict = "met" if counts and run["succeeded_per_s"] >= RATE_GOAL_PER_S else "MISSED"
+        runs = results["confirm"]["runs"][OURS]
+        is_held = all(one["sustained"] and one["succeeded_per_s"] >= RATE_GOAL_PER_S for one in runs)
+        verdict = "met" if is_held and sale["seconds"] >= CONFIRMATION_S else "MISSED"
         lines += [confirmation_text(run), memory_text(run), f"ten minutes at {RATE_GOAL_PER_S:,} requests/s: {verdict}"]
     else:
         lines.append("confirm: not measured")
