@@ -63,6 +63,23 @@ fn the_tests_reuse_every_library_of_the_quick_build() {
 }
 
 #[test]
+fn the_simulation_reuses_the_compiled_rules() {
+    let others = features("--workspace --edges=no-build,no-proc-macro");
+    let simulation = features(
+        "--edges=no-build,no-proc-macro --package=grid-sim --package=grid-cli --no-default-features \
+         --features=grid-sim/planted-bugs,grid-cli/quick",
+    );
+    let rules = features("--edges=normal,no-proc-macro --package=app-rules");
+    assert!(rules.len() > 20, "{rules:?}");
+    for package in rules.keys() {
+        assert_eq!(
+            simulation[package], others[package],
+            "{package}: add what enables the feature to the dev-dependencies in tests/sim/Cargo.toml"
+        );
+    }
+}
+
+#[test]
 fn the_platform_only_build_has_none_of_the_applications_crates_or_libraries() {
     let platform = features("--edges=no-dev --no-default-features");
     let full = features("--edges=no-dev --no-default-features --features=apps");
