@@ -357,6 +357,26 @@ fn the_clients_agree_on_which_rejections_leave_an_outcome_unknown() {
     assert_eq!(javascript, rust);
 }
 
+/// Programs build these types with literals, so a new field would break them.
+#[test]
+fn the_released_settings_get_no_new_field() {
+    const RELEASED_FIELDS: usize = 274;
+    let is_field = |line: &&str| {
+        let declared = line.strip_prefix("    pub ");
+        let name = declared.and_then(|rest| rest.split(' ').next());
+        name.is_some_and(|name| name.ends_with(':') && !name.contains('('))
+    };
+    let fields: usize = sources(&root().join("config/src"))
+        .iter()
+        .map(|path| fs::read_to_string(path).expect("readable"))
+        .map(|text| text.lines().filter(is_field).count())
+        .sum();
+    assert_eq!(
+        fields, RELEASED_FIELDS,
+        "declare a new setting as a `grid_config::Section`, beside its use"
+    );
+}
+
 /// A grid that has reached a level would switch on a later feature of the same number, before all its nodes know that feature.
 #[test]
 fn a_new_feature_level_has_a_number_of_its_own() {

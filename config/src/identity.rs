@@ -167,8 +167,6 @@ pub struct IdentitySettings {
     /// Needs `mail.server_url`. Default: true in mode `trusted` if that is set, false in mode `token`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accounts: Option<bool>,
-    /// Whether `change_account` needs an emailed code to change a login name. The pages always ask for one. Default false.
-    pub login_change_needs_code: bool,
     /// The address pattern of an email-to-SMS service, such as `{phone}@sms.example`. `{phone}` is the number's digits,
     /// starting with the country code. Default none: accounts have no phone numbers.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -231,7 +229,6 @@ impl Default for IdentitySettings {
             guests_may_watch: true,
             guests_may_buy: false,
             accounts: None,
-            login_change_needs_code: false,
             phone_mail: None,
             second_factor_roles: Vec::new(),
             second_factor_amr: vec!["mfa".to_owned()],

@@ -47,14 +47,11 @@ pub trait GatewayExt: Borrow<Gateway> {
     ///
     /// # Errors
     /// If a secret cannot be read.
-    fn configure(&self, Sections { captcha }: &Sections) -> std::io::Result<()> {
-        if let Some(settings) = captcha {
-            let _ = self
-                .borrow()
-                .shared()
-                .state()
-                .captcha
-                .set(Captcha::new(settings)?);
+    fn configure(&self, sections: &Sections) -> std::io::Result<()> {
+        let shared = self.borrow().shared();
+        sections.login_change_needs_code.apply(shared);
+        if let Some(settings) = &sections.captcha {
+            let _ = shared.state().captcha.set(Captcha::new(settings)?);
         }
         Ok(())
     }

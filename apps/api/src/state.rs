@@ -2,6 +2,7 @@
 
 use std::fmt::Debug;
 use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use app_rules::UserId;
@@ -29,6 +30,7 @@ const HOST_CHECKS_CACHED_MAX: usize = 20_000;
 pub(crate) struct AppState {
     pub(crate) logins: Logins,
     pub(crate) captcha: OnceLock<Captcha>,
+    pub(crate) login_change_needs_code: AtomicBool,
     pub(crate) statuses: StatusCache,
     /// When a user was found not to be the host of an auction.
     pub(crate) host_checks: Cache<(UserId, Uuid), Instant>,
@@ -53,6 +55,7 @@ impl AppState {
         Self {
             logins: Logins::new(setup.mode, &setup.settings.identity, setup.master_key),
             captcha: OnceLock::new(),
+            login_change_needs_code: AtomicBool::new(false),
             statuses: StatusCache::new(STATUSES_CACHED_MAX),
             host_checks: Cache::new(HOST_CHECKS_CACHED_MAX),
             google: GoogleWallet::default(),

@@ -1,6 +1,8 @@
 //! Changes to an account's credentials. A unique name (email address, phone number or login name) is first
 //! claimed in its handle.
 
+use std::sync::atomic::Ordering;
+
 use app_api_core::{AppGrid, ContextExt, CoreExt};
 use app_rules::UserId;
 use app_rules::accounts::handle::HandleOp;
@@ -17,6 +19,26 @@ use super::registration::{LOGIN_RULE, PHONE_RULE};
 use super::sessions::{OwnAccount, apply, change_key, fresh_session};
 use super::{guests, passwords, second_factor, store};
 use crate::state::StateExt;
+
+/// Whether `change_account` needs an emailed code to change a login name. The pages always ask for one.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(transparent)]
+pub struct LoginChangeNeedsCode(bool);
+
+impl LoginChangeNeedsCode {
+    pub(crate) fn apply(self, shared: &Shared) {
+        let flag = &shared.state().login_change_needs_code;
+        flag.store(self.0, Ordering::Relaxed);
+    }
+}
+
+impl grid_config::Section for LoginChangeNeedsCode {
+    const KEY: &'static str = "gateway.identity.login_change_needs_code";
+
+    fn risks(&self) -> Vec<(&'static str, &'static str)> {
+        Vec::new()
+    }
+}
 
 /// Change one credential of the caller's account, within ten minutes of a login. The owner is notified by
 /// email.
@@ -168,6 +190,7 @@ async fn change_login(
             .ok_or_else(|| Failure::bad_request(LOGIN_RULE))
     });
     let name = name.transpose()?;
+    let needs_code = &shared.state().login_change_needs_code;
     if let Some(code) = code {
         // A name that is taken must not use the code up.
         if let Some(name) = &name {
@@ -178,7 +201,7 @@ async fn change_login(
             newcomer: user,
         };
         store::act_once(grid, key.subkey(b"code"), account.mail.handle, shown).await?;
-    } else if shared.settings.identity.login_change_needs_code {
+    } else if needs_code.load(Ordering::Relaxed) {
         let rule =
             "code: needed to change the login name; request one for the account's email address";
         return Err(Failure::bad_request(rule));

@@ -13,7 +13,7 @@
 //! access: its owner can repeat the operation, and the next user who presents a code for that address takes it over.
 
 pub(crate) mod captcha;
-mod changes;
+pub(crate) mod changes;
 mod codes;
 mod consent;
 mod erasure;

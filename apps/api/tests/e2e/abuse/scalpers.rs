@@ -273,7 +273,10 @@ async fn a_new_guest_needs_the_captcha_and_an_outage_follows_the_setting() {
         let gateway = grid.gateway.as_ref().expect("it runs");
         let captcha = serde_json::from_value(settings).expect("valid settings");
         gateway
-            .configure(&app_api::Sections { captcha })
+            .configure(&app_api::Sections {
+                captcha,
+                ..Default::default()
+            })
             .expect("usable settings");
         let place = create_event(&grid, json!({}), later_room()).await + "/place";
         let visitor = Visitor::anonymous(&grid, CAFE_IP);

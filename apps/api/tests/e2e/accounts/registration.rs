@@ -1,5 +1,6 @@
 //! Registration in one form, and the code for a new login name.
 
+use app_api::GatewayExt as _;
 use serde_json::json;
 
 use super::mock_services::{Auth, MockServices, PASSWORD, code_in};
@@ -61,7 +62,15 @@ async fn one_request_registers_and_a_mistake_leaves_its_code_valid() {
 
 #[tokio::test]
 async fn a_setting_makes_a_new_login_name_need_a_code() {
-    let grid = Grid::with(|settings| settings.identity.login_change_needs_code = true).await;
+    let file = tempfile::NamedTempFile::new().expect("temporary file");
+    let settings = "[gateway.identity]\nlogin_change_needs_code = true";
+    std::fs::write(file.path(), settings).expect("written");
+    let mut sources = grid_config::Sources::read(Some(file.path())).expect("TOML");
+    let sections = app_api::Sections::take(&mut sources).expect("valid");
+    sources.rest().expect("the platform leaves the key alone");
+    let grid = Grid::start().await;
+    let gateway = grid.gateway.as_ref().expect("it runs");
+    gateway.configure(&sections).expect("usable settings");
     let services = MockServices::start(&grid, &[]).await;
     let mail = "ann@example.com";
     let ann = services.log_in(mail).await;
