@@ -48,9 +48,14 @@ pub trait GatewayExt: Borrow<Gateway> {
     /// # Errors
     /// If a secret cannot be read.
     fn configure(&self, sections: &Sections) -> std::io::Result<()> {
+        // Without `..`, a new section does not compile until it is applied here.
+        let Sections {
+            captcha,
+            login_change_needs_code,
+        } = sections;
         let shared = self.borrow().shared();
-        sections.login_change_needs_code.apply(shared);
-        if let Some(settings) = &sections.captcha {
+        login_change_needs_code.apply(shared);
+        if let Some(settings) = captcha {
             let _ = shared.state().captcha.set(Captcha::new(settings)?);
         }
         Ok(())
