@@ -181,6 +181,21 @@ async fn find(grid: &Router, name: &str, ids: &[KeyId]) -> Result<Option<KeyId>,
     Ok(None)
 }
 
+/// Whether `ask` finds one of `ids` in the record.
+///
+/// Between two requests, a starting node may replace the record with an ID that was already asked for. So a miss takes two rounds.
+async fn has_any<F>(ids: &[KeyId], mut ask: impl FnMut(KeyId) -> F) -> Result<bool, KeyError>
+where
+    F: Future<Output = Result<bool, KeyError>>,
+{
+    for id in ids.repeat(2) {
+        if ask(id).await? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Returns whether the record had another ID.
 async fn store(grid: &Router, name: &str, id: KeyId) -> Result<bool, KeyError> {
     let is_stored = agrees(grid, name, id, KeyOperation::Introduce).await?;
@@ -230,10 +245,11 @@ impl Ring {
         } else {
             &[]
         };
-        let others = [&self.also_accepted[..], skipped].concat();
-        match agrees(grid, signing, self.signing, order).await?
-            || find(grid, signing, &others).await?.is_some()
-        {
+        let ask = |id| match id == self.signing {
+            true => agrees(grid, signing, id, order),
+            false => agrees(grid, signing, id, KeyOperation::Compare),
+        };
+        match has_any(&[&self.accepted()[..], skipped].concat(), ask).await? {
             true => Ok(()),
             false => Err(differs(signing, remedy)),
         }
@@ -401,5 +417,25 @@ mod tests {
         let identity = |byte: u8| identity_key_id(&IdentityKey::from_seed(&[byte; 32]).public());
         assert_ne!(identity(1), identity(2));
         assert_ne!(identity(1), id(1));
+    }
+
+    #[tokio::test]
+    async fn a_key_is_found_although_another_node_replaces_the_record_between_two_requests() {
+        let [new, old, foreign] = [[1; 16], [2; 16], [3; 16]];
+        for replaced_after in 0..4 {
+            for (before, after) in [(old, new), (new, old), (foreign, foreign)] {
+                let mut requests = 0;
+                let ask = |id| {
+                    requests += 1;
+                    let record = match requests > replaced_after {
+                        true => after,
+                        false => before,
+                    };
+                    std::future::ready(Ok(id == record))
+                };
+                let is_found = has_any(&[new, old], ask).await.expect("answered");
+                assert_eq!(is_found, after != foreign, "{replaced_after} requests");
+            }
+        }
     }
 }
