@@ -11,6 +11,7 @@ from .money import all_orders
 SETTLE_TIMEOUT_S = 40
 # Jobs that have failed wait for their next attempt by the grid's clock.
 SETTLE_STEP_S = 20
+WALLETS_TIMEOUT_S = 10
 TARGETS = {"cancel_event": "event_id", "delete_event": "event_id", "cancel_auction": "id", "cancel_sale": "sale_id"}
 ZERO_IN_SQL = {
     "the ledger balances": "SELECT * FROM report_trial_balance WHERE off_wallets <> 0",
@@ -70,6 +71,16 @@ def settle(run: Run) -> None:
     site.catch_up()
 
 
+def wallet_differences(run: Run) -> list[str]:
+    differences = []
+    for user, currency, available in run.sql("SELECT person, currency, available FROM report_wallet_balances"):
+        wallets = run.call(run.auditor, "personal_data", user=user)["overview"]["wallets"]
+        moneys = [one["balance"]["available"] for one in wallets]
+        if Decimal(available) != sum(Decimal(one["amount"]) for one in moneys if one["currency"] == currency):
+            differences.append(f"{user} has {moneys}, and {available} {currency} in SQL")
+    return differences
+
+
 def check_sql(run: Run) -> None:
     site = run.world.site
     (site.keys / "manager.token").write_text(run.token(run.auditor))
@@ -81,12 +92,10 @@ def check_sql(run: Run) -> None:
         listed = run.attempt(run.auditor, "tickets", id=event.id, limit=1000)
         if listed.is_ok and str(len(listed.reply["items"])) != sold.get(event.id):
             run.fail("SQL equals the API:tickets", f"{event.label} has {len(listed.reply['items'])}, and {sold} in SQL")
-    rows = run.sql("SELECT person, currency, available FROM report_wallet_balances")
-    for user, currency, available in rows:
-        wallets = run.call(run.auditor, "personal_data", user=user)["overview"]["wallets"]
-        moneys = [one["balance"]["available"] for one in wallets]
-        if Decimal(available) != sum(Decimal(one["amount"]) for one in moneys if one["currency"] == currency):
-            run.fail("SQL equals the API:wallets", f"{user} has {moneys}, and {available} {currency} in SQL")
+    # The provider's webhook for a top-up may arrive between the two reads, so only a lasting difference counts.
+    if not until(lambda: not wallet_differences(run), WALLETS_TIMEOUT_S):
+        for difference in wallet_differences(run):
+            run.fail("SQL equals the API:wallets", difference)
     for invariant, query in ZERO_IN_SQL.items():
         if not until(lambda query=query: not run.sql(query), 5):  # type: ignore[misc]
             run.fail(invariant, str(run.sql(query)), "restore with losses")
