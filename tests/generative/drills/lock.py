@@ -51,7 +51,8 @@ async def compete(url: str) -> None:
                         # Read first, so that a freeze between these lines cannot date a claim too late.
                         now = time.monotonic()
                         lock.check()
-                        print(lock.token, now, int(is_kept), flush=True)
+                        # One write, so that a kill cannot cut the line. Unbuffered, `print` makes one per word.
+                        os.write(sys.stdout.fileno(), f"{lock.token} {now} {int(is_kept)}\n".encode())
                         await asyncio.sleep(0.005)
             if is_kept:
                 keeps.clear()
