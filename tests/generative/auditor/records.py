@@ -11,7 +11,6 @@ from .money import all_orders
 SETTLE_TIMEOUT_S = 40
 # Jobs that have failed wait for their next attempt by the grid's clock.
 SETTLE_STEP_S = 20
-WALLETS_TIMEOUT_S = 10
 TARGETS = {"cancel_event": "event_id", "delete_event": "event_id", "cancel_auction": "id", "cancel_sale": "sale_id"}
 ZERO_IN_SQL = {
     "the ledger balances": "SELECT * FROM report_trial_balance WHERE off_wallets <> 0",
@@ -37,7 +36,7 @@ def note_erasure(run: Run, exchange: Exchange) -> None:
 def unsettled(run: Run) -> list[str]:
     waiting = []
     with run.world.stripe.lock:
-        paid = {one["payment_id"] for one in run.world.stripe.book() if one["state"] == "paid"}
+        paid = {one["payment_id"]: one["entity"] for one in run.world.stripe.book() if one["state"] == "paid"}
     for order in (one for event in run.memory.things["event"] for one in all_orders(run, event.id)):
         is_refunding = any(one["stage"] == "under_way" for one in order.get("refunds", []) if "counter" not in order)
         is_unseen = (
@@ -45,6 +44,9 @@ def unsettled(run: Run) -> list[str]:
         )
         if order["stage"] == "opening" or is_refunding or is_unseen:
             waiting.append(f"the order {order}")
+    for user in sorted({one.user for one in run.memory.logins}.intersection(paid.values())):
+        pending = run.call(run.auditor, "personal_data", user=user)["overview"]["payments"]
+        waiting += [f"the top-up {one}" for one in pending if one["payment_id"] in paid]
     return waiting
 
 
@@ -71,16 +73,6 @@ def settle(run: Run) -> None:
     site.catch_up()
 
 
-def wallet_differences(run: Run) -> list[str]:
-    differences = []
-    for user, currency, available in run.sql("SELECT person, currency, available FROM report_wallet_balances"):
-        wallets = run.call(run.auditor, "personal_data", user=user)["overview"]["wallets"]
-        moneys = [one["balance"]["available"] for one in wallets]
-        if Decimal(available) != sum(Decimal(one["amount"]) for one in moneys if one["currency"] == currency):
-            differences.append(f"{user} has {moneys}, and {available} {currency} in SQL")
-    return differences
-
-
 def check_sql(run: Run) -> None:
     site = run.world.site
     (site.keys / "manager.token").write_text(run.token(run.auditor))
@@ -92,10 +84,12 @@ def check_sql(run: Run) -> None:
         listed = run.attempt(run.auditor, "tickets", id=event.id, limit=1000)
         if listed.is_ok and str(len(listed.reply["items"])) != sold.get(event.id):
             run.fail("SQL equals the API:tickets", f"{event.label} has {len(listed.reply['items'])}, and {sold} in SQL")
-    # The provider's webhook for a top-up may arrive between the two reads, so only a lasting difference counts.
-    if not until(lambda: not wallet_differences(run), WALLETS_TIMEOUT_S):
-        for difference in wallet_differences(run):
-            run.fail("SQL equals the API:wallets", difference)
+    rows = run.sql("SELECT person, currency, available FROM report_wallet_balances")
+    for user, currency, available in rows:
+        wallets = run.call(run.auditor, "personal_data", user=user)["overview"]["wallets"]
+        moneys = [one["balance"]["available"] for one in wallets]
+        if Decimal(available) != sum(Decimal(one["amount"]) for one in moneys if one["currency"] == currency):
+            run.fail("SQL equals the API:wallets", f"{user} has {moneys}, and {available} {currency} in SQL")
     for invariant, query in ZERO_IN_SQL.items():
         if not until(lambda query=query: not run.sql(query), 5):  # type: ignore[misc]
             run.fail(invariant, str(run.sql(query)), "restore with losses")
