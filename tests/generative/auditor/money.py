@@ -115,9 +115,20 @@ def book_refund(run: Run, exchange: Exchange) -> None:
         book(run, exchange, subject, -exchange.scene["amount"])
 
 
+def may_have_carried_money(page: Any) -> bool:
+    """Whether the invoice has more than its own recorded payments, as it has after a refund was set off against it."""
+    received = sum(amount_of(page["invoice"][name]) for name in ("prepaid", "refund_due") if name in page["invoice"])
+    return received > sum(amount_of(one["amount"]) for one in page.get("payments", []))
+
+
 @after("record_payment")
 def book_payment(run: Run, exchange: Exchange) -> None:
     fields, invoice = exchange.fields, exchange.scene["invoice"]
+    is_unnamed_reversal = fields.get("is_reversal") and not fields.get("is_refund") and "reverses" not in fields
+    if is_unnamed_reversal and may_have_carried_money(exchange.scene["page"]):
+        # The grid may then choose a payment on another of the paddle's invoices.
+        run.books.unsure.add(exchange.call.name)
+        return
     # A correction gives the invoice another number, so its lots tell it from the paddle's other invoices.
     subject, lots = (fields["sale_id"], "paddle", str(invoice["paddle"])), {line["lot"] for line in invoice["lines"]}
     book(run, exchange, subject, amount_of(fields["amount"]) * (-1 if fields.get("is_refund") else 1), lots)
