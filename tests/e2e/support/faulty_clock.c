@@ -2,6 +2,7 @@
 //   1. how many seconds the wall clock is ahead;
 //   2. how many seconds the machine has slept, which CLOCK_BOOTTIME and /proc/uptime count too;
 //   3. how many nanoseconds CLOCK_MONOTONIC has stood still, as it does during a suspension.
+// A file for several machines has all three for each, and FAULTY_CLOCK_MACHINE chooses the machine, from 0.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -24,11 +25,12 @@ static struct timespec later(struct timespec time, int64_t by_ns) {
 }
 
 __attribute__((constructor)) static void begin(void) {
-    const char *path = getenv("FAULTY_CLOCK");
+    const char *path = getenv("FAULTY_CLOCK"), *machine = getenv("FAULTY_CLOCK_MACHINE");
+    size_t offset = (machine ? atoi(machine) : 0) * sizeof *shift;
     int file = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     if (file < 0) return;
-    void *page = mmap(NULL, sizeof *shift, PROT_READ, MAP_SHARED, file, 0);
-    if (page != MAP_FAILED) shift = page;
+    char *page = mmap(NULL, offset + sizeof *shift, PROT_READ, MAP_SHARED, file, 0);
+    if (page != MAP_FAILED) shift = (void *)(page + offset);
     close(file);
 }
 

@@ -28,7 +28,7 @@ class Clocks:
     """To the nodes, time passes as if all machines had been suspended together."""
 
     def __init__(self, folder: Path) -> None:
-        self._folder, self._library = folder, folder / "clock.so"
+        self._file, self._library = folder / "clocks", folder / "clock.so"
         subprocess.run(["cc", "-shared", "-fPIC", SOURCE, "-o", self._library, "-ldl"], check=True)
         self._passed_s = 0
         # The seconds by which a machine's clock is ahead.
@@ -54,10 +54,14 @@ class Clocks:
         self.set_errors({machine: ahead for machine, ahead in self.errors.items() if ahead > -CERTIFICATE_LEAD_S})
 
     def environment(self, machine: int) -> dict[str, str]:
-        return {"LD_PRELOAD": str(self._library), "FAULTY_CLOCK": str(self._folder / f"clock-{machine}")}
+        return {"LD_PRELOAD": str(self._library), "FAULTY_CLOCK": str(self._file), "FAULTY_CLOCK_MACHINE": str(machine)}
 
     def _write(self) -> None:
-        for machine in (OPERATOR, *FOUNDERS, GATEWAY):
-            # In place, because the processes have mapped the file.
-            with open(os.open(self._folder / f"clock-{machine}", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
-                file.write(struct.pack("qq", self._passed_s + self.errors.get(machine, 0), self._passed_s))
+        """In one write: a machine whose time passed before the others' would be a second wrong clock."""
+        shifts = [
+            struct.pack("qqq", self._passed_s + self.errors.get(machine, 0), self._passed_s, 0)
+            for machine in (OPERATOR, *FOUNDERS, GATEWAY)
+        ]
+        # In place, because the processes have mapped the file.
+        with open(os.open(self._file, os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
+            file.write(b"".join(shifts))
