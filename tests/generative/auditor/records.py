@@ -9,6 +9,8 @@ from ..state import Exchange
 from .money import all_orders
 
 SETTLE_TIMEOUT_S = 40
+# The grid finds a top-up only by polling. An old one's pause is up to two minutes, which `pass_time` does not shorten.
+TOP_UP_TIMEOUT_S = 160
 # Jobs that have failed wait for their next attempt by the grid's clock.
 SETTLE_STEP_S = 20
 TARGETS = {"cancel_event": "event_id", "delete_event": "event_id", "cancel_auction": "id", "cancel_sale": "sale_id"}
@@ -33,10 +35,22 @@ def note_erasure(run: Run, exchange: Exchange) -> None:
         run.books.acts.append(("forget_person", exchange.fields.get("user", exchange.actor.user)))
 
 
-def unsettled(run: Run) -> list[str]:
-    waiting = []
+def paid_entities(run: Run) -> dict[str, str]:
+    """By payment ID."""
     with run.world.stripe.lock:
-        paid = {one["payment_id"]: one["entity"] for one in run.world.stripe.book() if one["state"] == "paid"}
+        return {one["payment_id"]: one["entity"] for one in run.world.stripe.book() if one["state"] == "paid"}
+
+
+def uncredited_top_ups(run: Run) -> list[str]:
+    paid, waiting = paid_entities(run), []
+    for user in sorted({one.user for one in run.memory.logins}.intersection(paid.values())):
+        pending = run.call(run.auditor, "personal_data", user=user)["overview"]["payments"]
+        waiting += [f"the top-up {one}" for one in pending if one["payment_id"] in paid]
+    return waiting
+
+
+def unsettled(run: Run) -> list[str]:
+    paid, waiting = paid_entities(run), uncredited_top_ups(run)
     for order in (one for event in run.memory.things["event"] for one in all_orders(run, event.id)):
         is_refunding = any(one["stage"] == "under_way" for one in order.get("refunds", []) if "counter" not in order)
         is_unseen = (
@@ -44,9 +58,6 @@ def unsettled(run: Run) -> list[str]:
         )
         if order["stage"] == "opening" or is_refunding or is_unseen:
             waiting.append(f"the order {order}")
-    for user in sorted({one.user for one in run.memory.logins}.intersection(paid.values())):
-        pending = run.call(run.auditor, "personal_data", user=user)["overview"]["payments"]
-        waiting += [f"the top-up {one}" for one in pending if one["payment_id"] in paid]
     return waiting
 
 
@@ -64,7 +75,7 @@ def settle(run: Run) -> None:
             run.clocks.pass_time(SETTLE_STEP_S)
         return not waiting
 
-    if not until(is_settled, SETTLE_TIMEOUT_S):
+    if not until(is_settled, TOP_UP_TIMEOUT_S if uncredited_top_ups(run) else SETTLE_TIMEOUT_S):
         findings = site.admin("doctor", "--no-grace", may_fail=True)["findings"]
         # A wrong clock must stop nothing.
         if not any(one["severity"] != "notice" and "clock" not in one["code"] + one["subject"] for one in findings):
