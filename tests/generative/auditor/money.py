@@ -46,10 +46,13 @@ def note_withdrawal(run: Run, exchange: Exchange) -> None:
     run.memory.claims[exchange.actor.user][exchange.label] = amount_of(exchange.fields["money"])
 
 
-def check_providers(run: Run) -> None:
-    claims, unsure = run.memory.claims, run.books.unsure
+def paid_at_stripe(run: Run) -> list[Any]:
     with run.world.stripe.lock:
-        payments = [one for one in run.world.stripe.book() if one["state"] == "paid"]
+        return [one for one in run.world.stripe.book() if one["state"] == "paid"]
+
+
+def check_providers(run: Run) -> None:
+    claims, unsure, payments = run.memory.claims, run.books.unsure, paid_at_stripe(run)
     for event in run.memory.things["event"]:
         orders = {one["order_id"]: one for one in all_orders(run, event.id)}
         # The grid refunds these by itself.

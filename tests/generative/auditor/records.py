@@ -6,7 +6,7 @@ from decimal import Decimal
 
 from ..run import Run, after, until
 from ..state import Exchange
-from .money import all_orders
+from .money import all_orders, paid_at_stripe
 
 SETTLE_TIMEOUT_S = 40
 # The grid finds a top-up only by polling. An old one's pause is up to two minutes, which `pass_time` does not shorten.
@@ -35,14 +35,8 @@ def note_erasure(run: Run, exchange: Exchange) -> None:
         run.books.acts.append(("forget_person", exchange.fields.get("user", exchange.actor.user)))
 
 
-def paid_entities(run: Run) -> dict[str, str]:
-    """By payment ID."""
-    with run.world.stripe.lock:
-        return {one["payment_id"]: one["entity"] for one in run.world.stripe.book() if one["state"] == "paid"}
-
-
 def uncredited_top_ups(run: Run) -> list[str]:
-    paid, waiting = paid_entities(run), []
+    paid, waiting = {one["payment_id"]: one["entity"] for one in paid_at_stripe(run)}, []
     for user in sorted({one.user for one in run.memory.logins}.intersection(paid.values())):
         pending = run.call(run.auditor, "personal_data", user=user)["overview"]["payments"]
         waiting += [f"the top-up {one}" for one in pending if one["payment_id"] in paid]
@@ -50,7 +44,7 @@ def uncredited_top_ups(run: Run) -> list[str]:
 
 
 def unsettled(run: Run) -> list[str]:
-    paid, waiting = paid_entities(run), uncredited_top_ups(run)
+    paid, waiting = {one["payment_id"] for one in paid_at_stripe(run)}, uncredited_top_ups(run)
     for order in (one for event in run.memory.things["event"] for one in all_orders(run, event.id)):
         is_refunding = any(one["stage"] == "under_way" for one in order.get("refunds", []) if "counter" not in order)
         is_unseen = (
